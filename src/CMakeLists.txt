@@ -15,8 +15,8 @@ canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest o
 canopy_library(links FOLDERS node/links node/links/* DEPENDS io wire)
 canopy_library(files FOLDERS files files/* DEPENDS io wire)
 canopy_library(connection FOLDERS node/client/connection DEPENDS links)
-canopy_library(client FOLDERS node/client DEPENDS scribe connection)
-canopy_library(node FOLDERS node node/disk node/bootstrap node/diagnostics node/convert
+canopy_library(client FOLDERS node/convert node/client DEPENDS scribe connection files)
+canopy_library(node FOLDERS node node/disk node/bootstrap node/diagnostics
   DEPENDS client files)
 
 canopy_library(clients FOLDERS clients/options clients/session clients/control DEPENDS node)
@@ -30,10 +30,12 @@ list(FILTER log_logic EXCLUDE REGEX "/shelf.cpp$")
 target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/error.cpp)
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
-set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
+set_source_files_properties(clients/control/control_path.cpp
   clients/options/call_options.cpp clients/options/option_reader.cpp
   clients/session/rights.cpp clients/session/transfer_json.cpp overlay/interest/syntax.cpp
-  node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  overlay/peer/common/values.cpp overlay/peer/subscriptions/dropped_events.cpp
+  overlay/peer/subscriptions/message_run.cpp overlay/peer/subscriptions/subscription_state.cpp
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Beast compiles slowly.
 set_source_files_properties(node/client/connection/tunnel.cpp

@@ -3,9 +3,9 @@
 # The command has two units: what `publish --lines` and `join` run for each message, and the rest.
 canopy_program(canopy DEPENDS clients LIBS canopy_tools_common)
 set(hot
-  commands/join/backlog commands/join/consumer_position commands/join/join
+  commands/join/consumer_position commands/join/join
   commands/join/join_delivery commands/join/join_printer commands/join/subscriber_output
-  commands/join/work_ledger commands/publish/publish commands/publish/publish_report
+  commands/publish/publish commands/publish/publish_report
   daemon/client input/input output/line_tally output/output output/payload_format output/values
   commands/publish/resumed_import process/stop_signals)
 list(TRANSFORM hot REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/tools/canopy/\\1.cpp")

@@ -27,7 +27,7 @@ const Publisher* begin_flush(const canopy_node& handle) {
   handle.node->require_open();
   Publisher& flusher = *handle.publisher();
   flusher.state = Publisher::State::flushes;
-  // Released programs, which are peers, may rely on a flush to wait for every thread.
+  // On a peer, a flush waits for every thread.
   return flusher.is_batch || (handle.node->is_client && flusher.has_published) ? &flusher : nullptr;
 }
 

@@ -12,7 +12,7 @@ constexpr std::size_t held_jobs_max = 65'536;
 
 HeldJobs::HeldJobs(detail::SubscriptionReader& queue)
     : queue_(queue), feed_(dynamic_cast<client::FeedQueue*>(&queue)) {
-  if (feed_ != nullptr) feed_->confirm_singly();
+  if (feed_ != nullptr) feed_->set_confirmation(client::FeedQueue::Confirmation::singly);
 }
 
 void HeldJobs::require_room() const {

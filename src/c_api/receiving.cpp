@@ -104,10 +104,9 @@ struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
   std::string failure;  // of a result
 };
 
-JoinOptions join_options_from(Options options, bool is_client) {
-  // For released programs, which are peers, an empty value means none.
+JoinOptions join_options_from(Options options) {
   for (const char* name : {"queue-group", "consumer"})
-    if (is_client && Options(options).text(name) == "") Options::refuse(name, "it is empty");
+    if (Options(options).text(name) == "") Options::refuse(name, "it is empty");
   JoinOptions chosen = clients::read_join(options);
   chosen.token = options.token();
   options.finish();
@@ -131,7 +130,7 @@ int canopy_start_subscribe(canopy_node* node, const char* group, const char* con
     const auto name = canopy::GroupName::parse(required(group, "group"));
     Options given(options);
     const bool confirms = given.flag("confirm");
-    const canopy::JoinOptions chosen = join_options_from(given, state->is_client);
+    const canopy::JoinOptions chosen = join_options_from(given);
     const auto finish = [state, name, chosen, confirms, &result, subject = printable(group)](
                             const boost::system::error_code& error, canopy::Subscription& joined) {
       if (error) throw CallError(error, subject);

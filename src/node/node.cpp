@@ -1,11 +1,8 @@
 #include <utility>
 
-#include <boost/asio/system_executor.hpp>
-
 #include <canopy/node.hpp>
 
 #include "node/anycast_handler.hpp"
-#include "node/client/shared_queue.hpp"
 #include "node/start_operation.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
 
@@ -232,20 +229,6 @@ void NodeRef::groups(Completion<std::vector<GroupInfo>> done) const {
 }
 
 }  // namespace detail
-
-void Subscription::start_receive(const std::shared_ptr<detail::SubscriptionState>& state,
-                                 std::size_t max_events,
-                                 detail::Completion<std::vector<Event>> done) {
-  using Receive = node::SharedQueue::AsyncReceive;
-  if (state) {
-    auto& queue = static_cast<node::SharedQueue&>(*state);
-    if (state->home.is_parent())
-      return node::refuse(queue.executor(), std::move(done), forked_error());
-    queue.receive(max_events, Receive::start(queue.executor(), std::move(done)));
-  } else {
-    Receive::start(boost::asio::system_executor(), std::move(done))->fail(errc::not_joined);
-  }
-}
 
 Node::Node(boost::asio::any_io_executor executor, NodeOptions options)
     : core_(std::make_shared<detail::NodeCore>(executor, std::move(options))),

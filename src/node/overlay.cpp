@@ -202,8 +202,12 @@ NodeStatus Overlay::current_status() {
   status.leaf_set_size = options_.leaf_set_size;
   status.uptime =
       std::chrono::duration_cast<std::chrono::milliseconds>(net::mono_now() - started_at_);
-  for (const pastry::Leaf& leaf : pastry.leaf_set().all())
-    status.leaves.push_back(to_peer_info(peers_[leaf.peer]));
+  for (const pastry::Leaf& leaf : pastry.leaf_set().all()) {
+    // In a small ring, a peer may be on both sides.
+    if (const PeerInfo peer = to_peer_info(peers_[leaf.peer]);
+        std::ranges::count(status.leaves, peer.id, &PeerInfo::id) == 0)
+      status.leaves.push_back(peer);
+  }
   status.table_entries = pastry.routing_table().size();
   status.neighbors = pastry.neighborhood_set().size();
   status.groups = peer_.scribe().group_count();

@@ -13,18 +13,21 @@ inline Buffer text_body(std::string_view text) {
   return wire::encode_content({}, text, text.size()).value();
 }
 
-inline RequestEnvelope create_request(const wire::GroupName& group,
-                                      wire::GroupMode mode = wire::GroupMode::best_effort) {
-  auto out = group_request(&Request::mutable_create, group);
-  out.header.mutable_create()->set_mode(static_cast<std::uint32_t>(mode));
-  return out;
-}
-
 inline RequestEnvelope publish_request(const wire::GroupName& group, std::string_view text,
                                        wire::AckMode ack = wire::AckMode::root,
                                        const std::string& token = {}) {
   auto out = group_request(&Request::mutable_publish, group, token, text_body(text));
   out.header.mutable_publish()->set_ack(static_cast<std::uint32_t>(ack));
+  return out;
+}
+
+// Answered by BatchOutcome parts. The root in the last one is the member that has taken it.
+inline RequestEnvelope anycast_request(const wire::GroupName& group, std::string_view text) {
+  auto out = group_request(&Request::mutable_publish_batch, group, {}, text_body(text));
+  Publish& publish = *out.header.mutable_publish_batch();
+  publish.set_ack(static_cast<std::uint32_t>(wire::AckMode::root));
+  publish.set_count(1);
+  publish.set_to_one(true);
   return out;
 }
 

@@ -9,7 +9,7 @@ import sys
 LAYERS = ["base", "io", "io/http",
           "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/interest",
           "overlay/channel", "overlay/delivery", "overlay/calls", "overlay/durable", "overlay/peer",
-          "files", "files/host", "node/links", "node/client", "node",
+          "files", "files/host", "node/links", "node/convert", "node/client", "node",
           "storage/store", "storage/queue", "storage/topic", "storage/placement",
           "storage/postgres", "storage/partition", "storage/dispatch",
           "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
@@ -32,7 +32,7 @@ SUBFOLDERS = {
     "overlay/interest": ["directory"],
     "node/client": ["connection"],
     "node/links": ["tls"],
-    "node": ["disk", "bootstrap", "diagnostics", "convert"],
+    "node": ["disk", "bootstrap", "diagnostics"],
     "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments",
             "failures"],
 }

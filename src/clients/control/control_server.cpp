@@ -176,7 +176,7 @@ std::shared_ptr<ControlSession> ControlServer::serve(std::shared_ptr<ControlChan
 // In a request that has no id yet: of the connection itself.
 void ControlServer::turn_away(net::FrameChannel& channel, errc error, const std::string& text) {
   ++host_->counters.refused;
-  if (log_.allow()) log::warn("control client rejected: {}", text);
+  if (host_->refusal_log.allow()) log::warn("control client rejected: {}", text);
   channel.start({});
   const auto failure = control::make_answer(failure_answer(error, text));
   channel.send(control::encode(0, failure).value());

@@ -80,6 +80,7 @@ struct ControlHost {
   ControlBackups* backups = nullptr;  // the server's
   // A session has asked for minority notices. Empty once the server has gone.
   std::function<void()> watch_majority = {};
+  net::LogLimit refusal_log = {};
 };
 
 class ControlServer {
@@ -121,7 +122,6 @@ class ControlServer {
   std::shared_ptr<ControlHost> host_;
   std::vector<std::weak_ptr<ControlSession>> sessions_;
   std::uint64_t malformed_seen_ = 0;
-  net::LogLimit log_;
   std::unique_ptr<ControlBackups> backups_;
   boost::asio::steady_timer drain_timer_;
   boost::asio::steady_timer majority_timer_;

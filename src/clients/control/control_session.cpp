@@ -7,7 +7,6 @@
 #include <boost/asio/post.hpp>
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <canopy/error.hpp>
 
@@ -15,8 +14,10 @@
 #include "clients/control/control_values.hpp"
 #include "clients/control/request_rights.hpp"
 #include "clients/session/verbs.hpp"
+#include "io/log.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/wire/protocol_version.hpp"
 
 namespace canopy::node {
 
@@ -29,7 +30,7 @@ namespace {
 constexpr std::size_t turn_bytes = std::size_t{256} << 10;
 
 bool sends_messages(const control::Request& request) {
-  return request.has_publish() || request.has_publish_batch() || request.has_anycast() ||
+  return request.has_publish() || request.has_publish_batch() ||
          request.queue_call().action().starts_with("SendMessage");
 }
 
@@ -53,20 +54,6 @@ clients::Content content_in(const control::RequestEnvelope& request) {
   wire::Content content = request.content();
   Payload payload = payload_of(content, request.body);
   return {std::move(content.headers), std::move(payload)};
-}
-
-control::Version version_answer(const clients::Hub& hub) {
-  control::Version version;
-  version.set_version(CANOPY_VERSION);
-  version.set_pid(static_cast<std::uint32_t>(::getpid()));
-  version.set_batches(true);
-  version.set_anycast_batches(true);
-  version.set_anycast_streams(true);
-  version.set_log_labels(true);
-  version.set_bridge_keys(true);
-  version.set_library_options(true);
-  version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
-  return version;
 }
 
 Ack to_public(wire::AckMode ack) {
@@ -94,12 +81,7 @@ wire::LabelsRef labels_of(const control::Publish& request) {
 control::Failure publish_failure(const error_code& error, const PublishResult& result,
                                  const clients::Hub& hub) {
   control::Failure failure = request_failure(error, hub);
-  if (result.retry_after > std::chrono::milliseconds(0)) {
-    failure.set_retry_after_ms(static_cast<std::uint32_t>(result.retry_after.count()));
-    failure.set_text(fmt::format(
-        "this peer exceeds the publish rate limit of the group's root: try again in {} ms",
-        result.retry_after.count()));
-  }
+  failure.set_retry_after_ms(static_cast<std::uint32_t>(result.retry_after.count()));
   failure.mutable_text()->insert(0, clients::failed_log_text(result));
   return failure;
 }
@@ -157,6 +139,17 @@ void ControlSession::on_closed(std::string_view reason) {
   if (const auto ended = std::exchange(ended_, nullptr)) ended(reason);
 }
 
+void ControlSession::refuse_version(std::uint32_t version) {
+  const std::string daemon = "the daemon " + host_->hub.node.self().name;
+  std::string text =
+      wire::version_mismatch({"the client", version}, {daemon, wire::protocol_version});
+  ++host_->counters.refused;
+  if (host_->refusal_log.allow())
+    log::warn("control client {} rejected: {}", is_local() ? "on this host" : channel_->address(),
+              text);
+  dismiss(errc::version, std::move(text));
+}
+
 // Handlers of cancelled operations find their request gone and do nothing.
 void ControlSession::give_up() {
   open_ = false;
@@ -175,6 +168,9 @@ void ControlSession::on_frame(const wire::Frame& frame) {
     ++host_->counters.malformed;
     return on_closed(decoded.error().reason);
   }
+  if (!has_greeted_ && decoded->header.hello().protocol() != wire::protocol_version)
+    return refuse_version(decoded->header.hello().protocol());
+  has_greeted_ = true;
   const RequestId id = decoded->header.id();
   if (!decoded->header.has_cancel() &&
       (operations_.contains(id) || session_.has_subscription(std::to_string(id)))) {
@@ -233,18 +229,16 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kPublish: return on_publish(id, header.publish(), content_in(request));
     case control::Request::kPublishBatch:
       return on_publish_batch(id, header.publish_batch(), request.body);
-    case control::Request::kAnycast: return on_anycast(id, header.anycast(), content_in(request));
     case control::Request::kAsk: return on_ask(id, header.ask(), content_in(request));
     case control::Request::kReply: return on_reply(id, header.reply(), content_in(request));
     case control::Request::kCall: return on_call(id, header.call());
     case control::Request::kQueueCall: return on_queue_call(id, header.queue_call(), request.body);
     case control::Request::kBackup: return on_backup(id, header.backup());
-    case control::Request::kVersion: return send(id, version_answer(host_->hub));
+    case control::Request::kHello: return on_hello(id);
     case control::Request::kShutdown:
-      send(id, done_answer());
+      send(id, control::Nothing());
       return asio::post(host_->io, [host = host_] { host->shutdown(); });
     default:
-      if (dispatch_typed(id, header)) return;
       send(id, failure_answer(
                    errc::unsupported,
                    "canopyd " CANOPY_VERSION
@@ -252,12 +246,21 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
   }
 }
 
+void ControlSession::on_hello(RequestId id) {
+  host_->hub.node.async_status(answers(id, [host = host_](NodeStatus status) {
+    if (host->hub.stopping) status.state = std::max(status.state, NodeState::departing);
+    control::Greeting greeting = to_answer(status);
+    greeting.set_payload_bytes_max(static_cast<std::uint32_t>(host->hub.payload_bytes_max));
+    return greeting;
+  }));
+}
+
 void ControlSession::on_call(RequestId id, const control::Call& request) {
   const auto done = bound(id, [id](ControlSession& self, const clients::Result& result) {
     self.end(id);
     if (result.ok()) return self.send_json(id, result.status, serialize(result.body));
-    if (result.error) return self.fail(id, result.error);
-    self.send(id, refusal_of(result));
+    self.send(id, control::make_answer(result.error ? to_answer(result.error) : refusal_of(result),
+                                       Buffer::copy_of(serialize(result.body))));
   });
   try {
     const clients::Verb* verb = clients::find_verb(request.verb());
@@ -335,20 +338,6 @@ void ControlSession::on_publish(RequestId id, const control::Publish& request,
                    slot(id));
 }
 
-void ControlSession::on_anycast(RequestId id, const control::Anycast& request,
-                                clients::Content content) {
-  AnycastOptions options;
-  options.within = std::chrono::milliseconds(request.within_ms());
-  options.wait_for_member = request.wait_for_member();
-  options.token = request.token();
-  const auto done = bound(
-      id, [id](ControlSession& self, std::size_t, error_code error, const AnycastResult& result) {
-        self.end(id);
-        error ? self.fail(id, error) : self.send(id, to_answer(result));
-      });
-  session_.anycast(group_named_by(request.group()), options, {std::move(content)}, done, slot(id));
-}
-
 // Replies are worth telling also where they are too few.
 void ControlSession::on_ask(RequestId id, const control::Ask& request, clients::Content content) {
   RequestOptions options;
@@ -375,7 +364,7 @@ void ControlSession::on_reply(RequestId id, const control::Reply& request,
                               clients::Content content) {
   const std::string join = std::to_string(request.join());
   const MessageId asked = to_message_id(from_proto(request.request()));
-  auto done = answers(id, [] { return done_answer(); });
+  auto done = answers(id, [] { return control::Nothing(); });
   if (request.decline()) return done(session_.decline(join, asked));
   session_.reply(join, asked, std::move(content), request.status(), done, slot(id));
 }
@@ -426,7 +415,7 @@ void ControlSession::on_queue_call(RequestId id, const control::QueueCall& reque
 
 void ControlSession::on_cancel(RequestId id) {
   if (const std::string join = std::to_string(id); session_.has_subscription(join)) {
-    if (session_.unsubscribe(join)) send(id, done_answer());
+    if (session_.unsubscribe(join)) send(id, control::Nothing());
     return;
   }
   const auto found = operations_.find(id);

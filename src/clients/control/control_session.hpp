@@ -63,6 +63,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_frame(const wire::Frame& frame);
   void on_closed(std::string_view reason);
   void give_up();
+  // Ends the connection of a client that has another protocol version.
+  void refuse_version(std::uint32_t version);
 
   // Dispatches a request if the client may make it.
   void authorize(RequestId id, const control::RequestEnvelope& request);
@@ -70,16 +72,12 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void execute(RequestId id, const control::RequestEnvelope& request);
   // Calls the handler of the request's verb.
   void dispatch(RequestId id, const control::RequestEnvelope& request);
-  // In typed_requests.cpp. Returns false for any other request.
-  bool dispatch_typed(RequestId id, const control::Request& request);
-  void on_status(RequestId id);
-  void on_create(RequestId id, const control::Create& request);
+  void on_hello(RequestId id);
   void on_call(RequestId id, const control::Call& request);
   void on_cancel(RequestId id);
   void on_progress(const control::Progress& progress);
   void on_publish(RequestId id, const control::Publish& request, clients::Content content);
   void on_publish_batch(RequestId id, const control::Publish& request, const Buffer& body);
-  void on_anycast(RequestId id, const control::Anycast& request, clients::Content content);
   void on_ask(RequestId id, const control::Ask& request, clients::Content content);
   void on_reply(RequestId id, const control::Reply& request, clients::Content content);
   void on_queue_call(RequestId id, const control::QueueCall& request, const Buffer& body);
@@ -142,6 +140,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   clients::Session session_;
   ControlSubscriptions subscriptions_;
   bool open_ = true;
+  bool has_greeted_ = false;  // the client has sent a Hello of this protocol version
   bool wants_minority_notices_ = false;
 };
 

@@ -10,7 +10,6 @@
 
 #include "clients/control/control_values.hpp"
 #include "io/clock.hpp"
-#include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
@@ -41,11 +40,8 @@ class ControlSink final : public clients::Sink {
   ControlSink(ControlOutbox& outbox, std::uint64_t id, const control::Join& request)
       : outbox_(outbox),
         id_(id),
-        batches_(request.batches()),
-        named_batches_(request.named_batches()),
         pattern_(request.pattern()),
         sends_positions_(!pattern_ || (is_literal_pattern(request) && request.has_cursor())),
-        queue_group_(!request.queue_group().empty()),
         window_(request.window()),
         work_window_(std::min<std::size_t>(request.work_window(), work_window_max)) {}
 
@@ -66,11 +62,8 @@ class ControlSink final : public clients::Sink {
     *answer.mutable_group() = control::to_proto(name);
     answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
     // The messages of a log with subjects have their own names, like those of a pattern.
-    answer.set_pattern(pattern_ || detail::SubscriptionReader::of(subscription).has_subjects());
+    answer.set_named(pattern_ || detail::SubscriptionReader::of(subscription).has_subjects());
     answer.set_new_consumer_at(detail::SubscriptionReader::of(subscription).new_consumer_at());
-    answer.set_queue_group(queue_group_);
-    answer.set_takes_work_back(work_window_ != 0);
-    answer.set_can_hold(true);
     const auto start = detail::SubscriptionReader::of(subscription).member_start();
     answer.set_jobs_have_waited(start.have_jobs_waited);
     answer.set_may_be_unknown(start.may_be_unknown);
@@ -80,21 +73,11 @@ class ControlSink final : public clients::Sink {
 
   void on_messages(const Message& run, std::uint32_t count,
                    const StreamPosition& position) override {
-    if (count == 1) return send(to_answer(run), position, &run);
-    if (batches_) return send(to_answer(run, count), position, &run);
-    std::vector<Event> messages;
-    Message rest = run;
-    take_from_run(rest, count, count, &messages);
-    for (const Event& message : messages) {
-      const std::uint64_t later = std::min<std::uint64_t>(--count, position.sequence);
-      send(to_answer(std::get<Message>(message)), {position.epoch, position.sequence - later},
-           &run);
-    }
+    send(count == 1 ? to_answer(run) : to_answer(run, count), position, &run);
   }
 
   bool on_mixed_run(const Message& run, std::uint32_t count,
                     const StreamPosition& position) override {
-    if (!named_batches_) return false;
     control::AnswerEnvelope answer = to_answer(run, count);
     answer.header.mutable_message_batch()->set_named(true);
     send(std::move(answer), position);
@@ -153,11 +136,8 @@ class ControlSink final : public clients::Sink {
 
   ControlOutbox& outbox_;
   const std::uint64_t id_;
-  const bool batches_;  // the client accepts MessageBatch
-  const bool named_batches_;
   const bool pattern_;
   const bool sends_positions_;
-  const bool queue_group_;
   const std::size_t window_;
   const std::size_t work_window_;
   std::string name_;       // of the group
@@ -167,11 +147,11 @@ class ControlSink final : public clients::Sink {
 }  // namespace
 
 void ControlSubscriptions::join(std::uint64_t id, const control::Join& request) {
-  if (request.batches() && request.window() == 0 && !progress_) {
+  if (request.has_shared_limits() && !progress_) {
     progress_ = std::make_shared<clients::ReportedProgress>();
-    progress_->messages_max = request.messages_max();
-    progress_->prefetch = request.prefetch();
-    progress_->standby = request.standby();
+    progress_->messages_max = request.shared_limits().messages_max();
+    progress_->prefetch = request.shared_limits().prefetch();
+    progress_->standby = request.shared_limits().standby();
     session_.track_progress(progress_);
   }
   if (session_.subscribe(std::to_string(id), {request.name(), request.creator()},
@@ -209,7 +189,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   if (is_literal_pattern(request) && (resumes || !session_.client().is_local))
     options.pattern = options.accept_anycast = false;
   options.requests = request.requests();
-  // A policy of a later version counts as unset.
+  // An unknown policy counts as unset.
   const bool has_flow =
       request.flow() != 0 && request.flow() <= static_cast<std::uint32_t>(FlowPolicy::drop);
   options.flow = has_flow ? static_cast<FlowPolicy>(request.flow()) : limits_.flow;
@@ -242,9 +222,8 @@ void ControlSubscriptions::on_progress(const control::Progress& report) {
                      {work.unfinished().data(), static_cast<std::size_t>(work.unfinished_size())},
                      work.finished());
     if (work.credit() != 0) session_.credit(id, work.credit());
-    if (work.hand_back()) session_.hand_back(id, work.may_keep());
+    if (work.hand_back()) session_.hand_back(id, work.may_keep(), work.wants_outcome());
   }
-  if (report.has_hold()) session_.hold(report.hold());
   if (report.wants_losses()) session_.report_losses();
   if (!progress_) return;
   progress_->consumed += report.bytes();

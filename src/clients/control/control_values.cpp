@@ -1,11 +1,8 @@
 #include "clients/control/control_values.hpp"
 
-#include <algorithm>
 #include <memory>
-#include <set>
 
 #include "base/for_each_name.hpp"
-#include "node/convert/access_text.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/wire/control_requests.hpp"
@@ -24,10 +21,6 @@ namespace {
 
 std::string to_answer(const Key& key) { return control::to_proto(to_id(key)); }
 
-control::GroupName to_answer(const GroupName& group) {
-  return control::to_proto(wire::GroupName{group.name, group.creator});
-}
-
 control::MessageId to_answer(const MessageId& id) {
   return control::to_proto(wire::MessageId{to_id(id.publisher), id.incarnation, id.sequence});
 }
@@ -41,63 +34,10 @@ control::Peer to_answer(const PeerInfo& peer) {
   return out;
 }
 
-control::Counter to_answer(const Counter& counter) {
-  control::Counter out;
-  COPY(counter, name, value);
-  return out;
-}
-
 control::MemberName to_answer(const MemberName& member) {
   control::MemberName out;
   out.set_id(to_answer(member.id));
   out.set_name(member.name);
-  return out;
-}
-
-control::SlowConsumer to_answer(const SlowConsumer& consumer) {
-  control::SlowConsumer out;
-  COPY(consumer, name, lagging);
-  return out;
-}
-
-control::Group to_answer(const GroupInfo& group) {
-  control::Group out;
-  *out.mutable_name() = to_answer(group.name);
-  out.set_id(to_answer(group.id));
-  COPY(group, member, root, attached);
-  if (group.parent) *out.mutable_parent() = to_answer(*group.parent);
-  out.set_depth(static_cast<std::uint32_t>(group.root_path.size()));
-  out.set_children(group.children.size());
-  out.set_subscriptions(group.subscriptions);
-  out.set_mode(static_cast<std::uint32_t>(group.mode));
-  return out;
-}
-
-control::TreeNode to_answer(const TreeNode& node) {
-  control::TreeNode out;
-  *out.mutable_peer() = to_answer(node.peer);
-  if (node.parent) out.set_parent(static_cast<std::uint32_t>(*node.parent));
-  COPY(node, member, answered, denied);
-  for (const auto& item : node.slow_consumers) *out.add_slow_consumers() = to_answer(item);
-  if (node.round_trip) out.set_round_trip_us(static_cast<std::uint32_t>(node.round_trip->count()));
-  for (const auto& source : node.sources)
-    out.add_sources(source ? static_cast<std::int32_t>(*source) : -1);
-  out.set_copies(node.copies);
-  out.set_routed(node.routed);
-  return out;
-}
-
-control::BridgeCounts to_answer(const BridgeCounts& counts) {
-  control::BridgeCounts out;
-  COPY(counts, sent, duplicates, late, unseen, lost, refused, encoded, headers_left_out);
-  return out;
-}
-
-control::Bridge to_answer(const BridgeInfo& bridge) {
-  control::Bridge out;
-  *out.mutable_group() = to_answer(bridge.group);
-  COPY(bridge, queue, queue_url, joined, problem, filter, by_key, backlog);
-  *out.mutable_counts() = to_answer(bridge.counts);
   return out;
 }
 
@@ -109,52 +49,15 @@ control::AnswerEnvelope with_content(T answer, const wire::Headers& headers,
   return control::make_answer(std::move(answer), std::move(*body));
 }
 
-// Cuts a list into pages, each a copy of `page` to which `add` appends entries.
-template <class Item, class Page, class Entry>
-std::vector<control::AnswerEnvelope> paged(const std::vector<Item>& items, const Page& page,
-                                           Entry* (Page::*add)(),
-                                           std::size_t size = control::page_size) {
-  std::vector<control::AnswerEnvelope> answers;
-  std::size_t next = 0;
-  do {
-    Page part = page;
-    const std::size_t end = std::min(items.size(), next + size);
-    for (; next < end; ++next) *(part.*add)() = to_answer(items[next]);
-    answers.push_back(control::make_answer(std::move(part)));
-  } while (next < items.size());
-  return answers;
-}
-
 }  // namespace
 
-AccessList to_access_list(const control::AccessRights& rights) {
-  return {to_grant(from_proto(rights.publish())), to_grant(from_proto(rights.join())),
-          to_grant(from_proto(rights.manage()))};
-}
-
-control::AccessRights to_rights(const AccessList& list) {
-  control::AccessRights out;
-  *out.mutable_publish() = control::to_proto(to_wire(list.publish));
-  *out.mutable_join() = control::to_proto(to_wire(list.join));
-  *out.mutable_manage() = control::to_proto(to_wire(list.manage));
-  return out;
-}
-
-control::Status to_answer(const NodeStatus& status) {
-  control::Status out;
+control::Greeting to_answer(const NodeStatus& status) {
+  control::Greeting out;
+  out.set_protocol(wire::protocol_version);
   *out.mutable_self() = to_answer(status.self);
-  out.set_state(std::string(to_string(status.state)));
-  out.set_version(CANOPY_VERSION);
-  COPY(status, cluster, cluster_uuid, founded, digit_bits, leaf_set_size);
-  out.set_uptime_ms(static_cast<std::uint64_t>(status.uptime.count()));
-  // In a small ring a peer may stand on both sides.
-  std::set<Id> listed;
-  for (const PeerInfo& leaf : status.leaves)
-    if (listed.insert(to_id(leaf.id)).second) *out.add_leaves() = to_answer(leaf);
-  COPY(status, table_entries, neighbors, links, groups, subscriptions);
-  COPY(status, missing_neighbors, in_minority, rights_may_be_stale);
-  out.set_stale_for_ms(static_cast<std::uint64_t>(status.stale_for.count()));
-  for (const auto& item : status.counters) *out.add_counters() = to_answer(item);
+  out.set_cluster(status.cluster);
+  out.set_state(static_cast<std::uint32_t>(status.state));
+  out.set_has_majority(!status.rights_may_be_stale);
   return out;
 }
 
@@ -169,14 +72,6 @@ control::Published to_answer(const PublishResult& result) {
   for (const UnreachableSubtree& subtree : result.unreachable)
     *out.add_unreachable() = to_answer(subtree.peer);
   out.set_unreachable_more(result.unreachable_more);
-  return out;
-}
-
-control::Route to_answer(const Route& route, const PeerInfo& self) {
-  control::Route out;
-  out.set_key(to_answer(route.key));
-  *out.mutable_self() = to_answer(self);
-  for (const auto& item : route.hops) *out.add_hops() = to_answer(item);
   return out;
 }
 
@@ -198,31 +93,12 @@ control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count) {
   return control::make_answer(std::move(out), std::move(batch));
 }
 
-control::Access to_answer(const GroupDefinition& group) {
-  control::Access out;
-  *out.mutable_group() = to_answer(group.name);
-  out.set_group_id(to_answer(group.id));
-  out.set_mode(static_cast<std::uint32_t>(group.mode));
-  out.set_created(group.created);
-  out.set_created_by(group.created_by);
-  if (group.access) *out.mutable_access() = to_rights(*group.access);
-  out.set_version(group.access_version);
-  return out;
-}
-
 control::Presence to_answer(const Presence& presence) {
   control::Presence out;
   COPY(presence, members, complete);
   for (const auto& item : presence.joined) *out.add_joined() = to_answer(item);
   for (const auto& item : presence.left) *out.add_left() = to_answer(item);
   COPY(presence, more_joined, more_left);
-  return out;
-}
-
-control::Taken to_answer(const AnycastResult& result) {
-  control::Taken out;
-  *out.mutable_id() = to_answer(result.id);
-  *out.mutable_member() = to_answer(result.member);
   return out;
 }
 
@@ -261,13 +137,6 @@ control::Failure failure_answer(errc error, std::string text) {
   return out;
 }
 
-control::Done done_answer(bool existed, GroupMode mode) {
-  control::Done out;
-  out.set_existed(existed);
-  out.set_mode(static_cast<std::uint32_t>(mode));
-  return out;
-}
-
 std::vector<control::AnswerEnvelope> to_answers(const RequestResult& result,
                                                 const boost::system::error_code& error) {
   std::vector<control::AnswerEnvelope> answers;
@@ -291,33 +160,6 @@ std::vector<control::AnswerEnvelope> to_answers(const RequestResult& result,
   }
   answers.push_back(with_content(std::move(end), {}, {}));
   return answers;
-}
-
-std::vector<control::AnswerEnvelope> to_answers(const Ring& ring) {
-  control::Ring out;
-  out.set_complete(ring.complete);
-  return paged(ring.peers, out, &control::Ring::add_peers);
-}
-
-std::vector<control::AnswerEnvelope> to_answers(const Tree& tree) {
-  control::Tree out;
-  *out.mutable_group() = to_answer(tree.group);
-  out.set_group_id(to_answer(tree.group_id));
-  out.set_complete(tree.complete);
-  out.set_mode(static_cast<std::uint32_t>(tree.mode));
-  out.set_stripes(static_cast<std::uint32_t>(tree.stripes));
-  out.set_routes(static_cast<std::uint32_t>(tree.routes));
-  out.set_sole_publisher(tree.sole_publisher);
-  return paged(tree.nodes, out, &control::Tree::add_nodes);
-}
-
-std::vector<control::AnswerEnvelope> to_answers(const std::vector<GroupInfo>& groups) {
-  return paged(groups, control::Groups(), &control::Groups::add_groups);
-}
-
-std::vector<control::AnswerEnvelope> to_answers(const std::vector<BridgeInfo>& bridges) {
-  return paged(bridges, control::Bridges(), &control::Bridges::add_bridges,
-               control::bridge_page_size);
 }
 
 }  // namespace canopy::node

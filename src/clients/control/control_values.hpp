@@ -5,8 +5,6 @@
 #include <string>
 #include <vector>
 
-#include <canopy/access.hpp>
-#include <canopy/bridge.hpp>
 #include <canopy/error.hpp>
 #include <canopy/inspect.hpp>
 #include <canopy/message.hpp>
@@ -22,29 +20,17 @@ GroupName group_named_by(const Named& named) {
   return {named.name(), named.creator()};
 }
 
-AccessList to_access_list(const control::AccessRights& rights);
-control::AccessRights to_rights(const AccessList& list);
-
-control::Status to_answer(const NodeStatus& status);
+control::Greeting to_answer(const NodeStatus& status);
 control::Published to_answer(const PublishResult& result);
-control::Route to_answer(const Route& route, const PeerInfo& self);
 control::AnswerEnvelope to_answer(const Message& message);
 control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count);
-control::Access to_answer(const GroupDefinition& group);
 control::Presence to_answer(const Presence& presence);
-control::Taken to_answer(const AnycastResult& result);
 control::RequestEnded to_answer(const RequestEnded& ended);
 control::Gap to_answer(const Gap& gap);
 control::Lost to_answer(const Lost& lost);
 control::Failure to_answer(const boost::system::error_code& error);
 control::Failure failure_answer(errc error, std::string text);
-control::Done done_answer(bool existed = false, GroupMode mode = GroupMode::best_effort);
 
-// The parts of an answer that may be long: at least one, possibly empty.
-std::vector<control::AnswerEnvelope> to_answers(const Ring& ring);
-std::vector<control::AnswerEnvelope> to_answers(const Tree& tree);
-std::vector<control::AnswerEnvelope> to_answers(const std::vector<GroupInfo>& groups);
-std::vector<control::AnswerEnvelope> to_answers(const std::vector<BridgeInfo>& bridges);
 // Each reply, and the end.
 std::vector<control::AnswerEnvelope> to_answers(const RequestResult& result,
                                                 const boost::system::error_code& error);

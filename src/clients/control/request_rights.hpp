@@ -1,5 +1,4 @@
-// Translates control requests into the questions that clients::Permissions answers. A request that
-// has a verb needs what that verb needs.
+// Translates control requests into the questions that clients::Permissions answers.
 #pragma once
 
 #include "clients/session/session.hpp"

@@ -17,8 +17,7 @@ GroupName mailbox_of(const Key& peer) {
   return {"nats." + peer.to_hex(), std::string(daemon_creator)};
 }
 
-// A list has one host on each line, after this first one. Earlier releases ignore it, because it is
-// no address.
+// A list has one host on each line, after this first one. That tells it from an address.
 constexpr std::string_view hosts_heading = "hosts::\n";
 
 std::optional<CertifiedHosts> read_hosts(std::string_view text) {

@@ -1,5 +1,6 @@
-// A row or rule names dialects only where released clients differ. Whatever a rule lets pass still
-// meets the node's own checks, such as peer::classify_join(), and fails with their error codes.
+// A row or rule names dialects only where their documented options differ. Whatever a rule lets
+// pass still meets the node's own checks, such as peer::classify_join(), and fails with their error
+// codes.
 #include "clients/options/call_options.hpp"
 
 #include <sstream>
@@ -270,7 +271,7 @@ JoinOptions read_join(CallSource& source) {
   if (!options.flow && dialect == in_http)
     options.flow = shares ? FlowPolicy::wait : FlowPolicy::drop;
   if (!options.flow && dialect == in_c) options.flow = FlowPolicy::automatic;
-  // Released C programs size the queue of a plain subscription with it.
+  // In C, the option also sizes the queue of a plain subscription.
   if (dialect == in_c && !shares && options.prefetch != 0)
     options.queue_messages_max = options.prefetch;
   return options;

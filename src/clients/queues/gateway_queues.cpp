@@ -157,16 +157,11 @@ void GatewayQueues::search(std::string_view prefix, SurveyHandler done) {
   request.extension = queue::survey_extension;
   request.body = Buffer::copy_of(prefix);
   submit(owner_of({}).caller, std::move(request), survey_timeout,
-         [wanted = std::string(prefix), done = std::move(done)](const queue::Outcome& outcome) {
+         [done = std::move(done)](const queue::Outcome& outcome) {
            if (!outcome && outcome.error().message == store_silence().message)
              return done(queue::Error{outcome.error().code, "The store did not answer in time."});
            if (!outcome) return done(outcome.error());
-           queue::Survey found = queue::decode_survey(get<queue::ExtensionResult>(*outcome));
-           // Gateways of earlier releases ignore the prefix.
-           std::erase_if(found.queues, [&](const queue::QueueSummary& summary) {
-             return !summary.name.name.starts_with(wanted);
-           });
-           done(found);
+           done(queue::decode_survey(get<queue::ExtensionResult>(*outcome)));
          });
 }
 

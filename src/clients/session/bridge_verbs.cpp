@@ -28,7 +28,8 @@ Queues* gateway_for(const VerbCall& call) {
   if (call.hub.stopping)
     call.done(failure(errc::shutting_down));
   else
-    call.done(failure(404, "no_gateway", "this daemon has no bridges: start it with --gateway"));
+    call.done(failure(404, "no_gateway",
+                      "this daemon has no queues or bridges: start canopyd with --gateway"));
   return nullptr;
 }
 

@@ -171,8 +171,7 @@ void Feed::pump() {
 
 // What is queued when the daemon stops would be lost, unless a log has it.
 bool Feed::is_held() const {
-  return (session_.held_ || window_room() == 0) &&
-         (!recalled_ || subscription_.mode() == GroupMode::durable);
+  return window_room() == 0 && (!recalled_ || subscription_.mode() == GroupMode::durable);
 }
 
 std::size_t Feed::window_room() const {
@@ -259,7 +258,7 @@ std::vector<Feed::Reader::Delivery> Feed::take_work() {
   return all;
 }
 
-void Feed::hand_back(bool may_keep) {
+void Feed::hand_back(bool may_keep, bool wants_outcome) {
   if (!subscription_ || outlives_group_ || std::exchange(handing_back_, true)) return;
   expect_no_return();
   withdraw_work();
@@ -290,9 +289,8 @@ void Feed::hand_back(bool may_keep) {
   report_losses();
   resume();
   Reader& reader = Reader::of(subscription_);
-  // The command's exit status depends on the outcome. The library, which has a window, needs none,
-  // so its jobs can wait for a replacement as they do after a crash.
-  if (may_keep || recalled_ || sink_->window() == 0 || !reader.keeps_jobs())
+  // If nobody needs the outcome, the jobs can wait for a replacement as they do after a crash.
+  if (may_keep || recalled_ || wants_outcome || !reader.keeps_jobs())
     return reader.hand_back({take_work(), keepable, done});
   reader.hand_back({take_work()});
   done({});
@@ -319,7 +317,7 @@ bool Feed::recall_work(bool overdue) {
   if (unconfirmed_.messages() == 0 && withdrawn_.empty())
     return !overdue && (handing_back_ || !requests.empty() || flushing_);
   if (is_first) sink_->on_recall();
-  if (overdue) hand_back(false);
+  if (overdue) hand_back(false, true);
   return !overdue;
 }
 

@@ -24,7 +24,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished,
                std::uint64_t finished);
   void credit(std::size_t bytes);
-  void hand_back(bool may_keep);
+  void hand_back(bool may_keep, bool wants_outcome);
   bool recall_work(bool overdue);
   void report_losses();
   bool keeps_jobs() const { return subscription_ && Reader::of(subscription_).keeps_jobs(); }
@@ -88,7 +88,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::vector<Reader::Delivery> taken_;
   UnconfirmedWork unconfirmed_;
   std::vector<Reader::Delivery> withdrawn_;  // work that the client will not get
-  bool awaits_client_ = false;               // for a confirmation, or the end of a hold
+  bool awaits_client_ = false;               // for a confirmation or credit
   bool flushing_ = false;        // the daemon is stopping, and waits until the held events are sent
   bool outlives_group_ = false;  // it has ended, but the client still confirms its work
   bool recalled_ = false;

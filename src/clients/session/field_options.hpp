@@ -14,6 +14,9 @@ class FieldOptions final : public CallSource {
   Dialect dialect() const override { return in_http; }
   bool is_set(const OptionSpec& flag) override { return fields_.flag(flag.http_name); }
   std::vector<std::string> values(const OptionSpec& option) override {
+    // The verb takes the entries of an array itself, because they must not be split at commas.
+    const json::value* given = fields_.find(option.http_name);
+    if (option.kind == OptionSpec::list && given && given->is_array()) return {};
     const auto value = option.kind == OptionSpec::numeral ? fields_.text_or_number(option.http_name)
                                                           : fields_.text(option.http_name);
     if (!value) return {};

@@ -1,7 +1,7 @@
 // The verb `path`: which way this peer would send a message with a given name.
 #include <set>
 
-#include "clients/session/route_text.hpp"
+#include "base/text/route_text.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
 #include "node/publish_intake.hpp"

@@ -77,16 +77,7 @@ void Session::check(const GroupName& group, GroupRight right, const std::string&
 }
 
 void Session::check(const GroupDemand& demand, GroupAccess::Handler done) const {
-  if (!demand.list_version || hub_.access.exempts(client(), demand.right, demand.token))
-    return check(demand.group, demand.right, demand.token, Freshness::current, std::move(done));
-  // The right must hold in the very list that the change replaces.
-  hub_.node.async_access(
-      demand.group, [&access = hub_.access, who = client(), demand, done = std::move(done)](
-                        error_code error, const GroupDefinition& group) {
-        if (error) return done(error);
-        if (!access.may_manage(who, group, demand.token)) return done(errc::denied);
-        group.access_version == demand.list_version ? done({}) : done(errc::conflict);
-      });
+  check(demand.group, demand.right, demand.token, Freshness::current, std::move(done));
 }
 
 void Session::check_sender(const GroupName& group, const std::string& token,
@@ -185,7 +176,7 @@ bool Session::subscribe(const std::string& id, GroupName group, JoinOptions opti
     merger_ = std::make_shared<FeedMerger>(hub_.node.get_executor(), limits_.queue_bytes_max,
                                            limits_.turn_bytes);
   }
-  options.shared_room = tracked_room_ && sink->window() == 0 ? tracked_room_ : room_;
+  options.shared_room = room_;
   const auto feed = feeds_[id] =
       std::make_shared<Feed>(*this, id, std::move(group), std::move(options), std::move(sink));
   feed->start();
@@ -210,19 +201,15 @@ void Session::credit(const std::string& id, std::size_t bytes) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->credit(bytes);
 }
 
-void Session::hand_back(const std::string& id, bool may_keep) {
-  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->hand_back(may_keep);
+void Session::hand_back(const std::string& id, bool may_keep, bool wants_outcome) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end())
+    feed->second->hand_back(may_keep, wants_outcome);
 }
 
 bool Session::recall_work(bool overdue) const {
   bool waits = false;
   for (const auto& [id, feed] : feeds_) waits |= feed->recall_work(overdue);
   return waits;
-}
-
-void Session::hold(bool held) {
-  if (!std::exchange(held_, held) || held) return;
-  for (const auto& [id, feed] : feeds_) feed->resume();
 }
 
 void Session::report_losses() {
@@ -241,8 +228,8 @@ void Session::set_client(const Client& client) {
 }
 
 void Session::track_progress(std::shared_ptr<detail::ClientProgress> progress) {
-  tracked_room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
-  detail::SubscriptionReader::track(*tracked_room_, std::move(progress));
+  room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
+  detail::SubscriptionReader::track(*room_, std::move(progress));
 }
 
 void Session::reply(const std::string& id, const MessageId& request, Content content,

@@ -94,7 +94,6 @@ struct GroupDemand {
   GroupRight right;
   GroupName group;
   std::string token;
-  std::optional<std::uint64_t> list_version = {};  // that a change of the list is based on
 };
 
 class Session {
@@ -173,18 +172,17 @@ class Session {
   // Frees a part of Sink::window().
   void credit(const std::string& id, std::size_t bytes);
   // The subscription takes no more work, and the rest goes to other members. If none takes any and
-  // `may_keep` is set, the client keeps what it was sent. Sink::on_handed_back() follows.
-  void hand_back(const std::string& id, bool may_keep);
+  // `may_keep` is set, the client keeps what it was sent. Sink::on_handed_back() follows. With
+  // neither flag, a queue member's jobs wait for a replacement, and the outcome counts none.
+  void hand_back(const std::string& id, bool may_keep, bool wants_outcome);
   // The daemon is stopping. Returns true while it should wait for this client's work. With
   // `overdue`, all unconfirmed work is handed back without the client.
   bool recall_work(bool overdue) const;
-  // While the client is held, events stay in their subscriptions' queues.
-  void hold(bool held);
   // Sends the loss reports that wait behind messages.
   void report_losses();
   // Whether a subscription is in a queue group, and must not lose jobs by being slow.
   bool keeps_jobs() const;
-  // Later subscriptions without a window are judged by the client's reports, not by their queues.
+  // Later subscriptions are judged by the client's reports, not by their queues.
   void track_progress(std::shared_ptr<detail::ClientProgress> progress);
 
   // Both concern a request that a subscription has delivered. The error is otherwise not_awaited.
@@ -220,14 +218,12 @@ class Session {
   };
   const std::shared_ptr<std::deque<Sender>> senders_ = std::make_shared<std::deque<Sender>>();
   std::shared_ptr<QueueRoom> room_;
-  std::shared_ptr<QueueRoom> tracked_room_;  // see track_progress()
   std::shared_ptr<FeedMerger> merger_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;
   std::string address_;
   std::optional<Listing> listing_;
   std::uint64_t published_ = 0;  // messages and requests, whether or not they were accepted
   std::uint64_t delivered_ = 0;
-  bool held_ = false;
 };
 
 }  // namespace canopy::clients

@@ -6,8 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "base/error_text.hpp"
 #include "base/id.hpp"
 #include "base/list_text.hpp"
+#include "base/number.hpp"
 #include "base/options/option_value.hpp"
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/field_options.hpp"
@@ -52,7 +54,7 @@ GrantChanges read_grants(Fields& fields, std::string& warnings) {
         fields.refuse(name, "is invalid: " + problem);
     }
     add_warning(warnings, principals_warning(*text));
-    if (member == &AccessList::manage && *text == "nobody")
+    if (member == &AccessList::manage && *text == "nobody" && !fields.contains("version"))
       fields.refuse(name, "must keep at least one manager");
   }
   return changes;
@@ -63,7 +65,10 @@ AccessList list_of(const GroupDefinition& group) {
 }
 
 json::object describe_access(const GroupDefinition& group) {
-  json::object result{{"mode", to_string(group.mode)}, {"created", group.created}};
+  json::object result{{"group_id", group.id.to_hex()},
+                      {"mode", to_string(group.mode)},
+                      {"created", group.created},
+                      {"version", std::to_string(group.access_version)}};
   if (!group.created_by.empty()) {
     result["created_by"] = group.created_by;
     result["created_by_id"] = Id::hash_of(group.created_by).to_hex();
@@ -93,7 +98,7 @@ json::object describe_creation(const CreateResult& created, const CreateChoices&
                                bool has_grants) {
   const RetentionChange limits{chosen.max_age, chosen.max_size};
   const std::optional<Retention>& kept = created.retention;
-  json::object result = created.existed && kept ? describe_retention(*kept) : json::object();
+  json::object result = kept ? describe_retention(*kept) : json::object();
   result["existed"] = created.existed;
   json::array unapplied;
   if (limits.age && (!kept || kept->age != *limits.age)) unapplied.emplace_back("max_age");
@@ -114,10 +119,37 @@ json::object describe_creation(const CreateResult& created, const CreateChoices&
   return result;
 }
 
+Result creation_failure(error_code error, GroupMode mode) {
+  if (error == errc::denied)
+    error = with_text(
+        errc::denied, error_cause(error),
+        "access denied: if the group's root restricts group creation (--group-creators), give an "
+        "authorised token with --token-file or CANOPY_TOKEN. Otherwise the group was restricted "
+        "and has lost its definition, so the new one must restrict joining or publishing too");
+  if (error == errc::mode_conflict && error_cause(error) == ErrorCause::none)
+    error = with_text(errc::mode_conflict, {},
+                      fmt::format("{}: it is {}, and a mode cannot be changed. Ask for that mode, "
+                                  "or use another name",
+                                  error.message(), to_string(mode)));
+  Result result = failure(error);
+  if (error == errc::mode_conflict) result.body["mode"] = to_string(mode);
+  return result;
+}
+
+void add_listed_subjects(Fields& parameters, std::vector<std::string>& subjects) {
+  const json::value* given = parameters.find("subjects");
+  if (!given || !given->is_array()) return;
+  for (const json::value& subject : given->get_array()) {
+    if (!subject.is_string()) parameters.refuse("subjects", "must contain only strings");
+    subjects.emplace_back(subject.get_string());
+  }
+}
+
 VerbAction create_verb(Fields& parameters) {
   FieldOptions source(parameters);
   const CreateChoices chosen = read_create(source);
   CreateOptions options = chosen.options;
+  add_listed_subjects(parameters, options.subjects);
   std::string warnings = subjects_warning(options.subjects);
   const GrantChanges grants = read_grants(parameters, warnings);
   for (const auto& [member, grant] : grants) options.access.*member = grant;
@@ -128,7 +160,10 @@ VerbAction create_verb(Fields& parameters) {
   return [options, describe](const VerbCall& call) mutable {
     call.permissions.require_settings(call.group, options);
     options.token = call.token;
-    call.hub.node.async_create(call.group, options, call.answer(describe));
+    call.hub.node.async_create(
+        call.group, options, [done = call.done, describe](error_code error, const auto& created) {
+          done(error ? creation_failure(error, created.mode) : Result{describe(created)});
+        });
   };
 }
 
@@ -175,10 +210,15 @@ VerbAction set_access_verb(Fields& parameters) {
   const GrantChanges changes = read_grants(parameters, warnings);
   if (changes.empty())
     throw InvalidRequest("give at least one of the parameters publish, join and manage");
+  std::optional<std::uint64_t> version;
+  if (const auto text = parameters.text("version")) {
+    version = read_decimal<std::uint64_t>(*text);
+    if (!version) parameters.refuse("version", "must be the `version` of the group's access list");
+  }
   const auto describe = [warnings](const GroupDefinition& group) {
     return with_warning_text(describe_access(group), warnings);
   };
-  return [changes, describe](VerbCall call) {
+  return [changes, version, describe](VerbCall call) {
     CreateOptions settings;
     for (const auto& [member, grant] : changes) settings.access.*member = grant;
     call.permissions.require_settings(call.group, settings);
@@ -187,6 +227,8 @@ VerbAction set_access_verb(Fields& parameters) {
       AccessList list = list_of(group);
       if (!error && !call.hub.access.may_manage(call.permissions.client(), group, call.token))
         error = errc::denied;
+      if (!error && version.value_or(group.access_version) != group.access_version)
+        error = errc::conflict;
       if (error) return call.done(failure(error));
       for (const auto& [member, grant] : changes) list.*member = grant;
       call.hub.node.async_set_access(call.group, group.access_version, list, call.token,
@@ -253,6 +295,7 @@ constexpr Verb verb_table[] = {
     {"doctor", Verb::Kind::reads_daemon, Rights::inspect, {}, doctor_verb},
     {"forget-peer", Verb::Kind::changes_daemon, Rights::admin, {}, forget_peer_verb},
     {"ring", Verb::Kind::reads_daemon, Rights::inspect, {}, ring_verb},
+    {"route", Verb::Kind::reads_daemon, Rights::inspect, {}, route_verb},
     {"groups", Verb::Kind::reads_daemon, Rights::inspect, {}, groups_verb},
     {"peers", Verb::Kind::reads_daemon, Rights::inspect, {}, peers_verb},
     {"top", Verb::Kind::reads_daemon, Rights::inspect, {}, top_verb, Verb::filters_names},

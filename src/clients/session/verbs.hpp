@@ -71,6 +71,7 @@ VerbAction remove_bridge_verb(Fields& parameters);
 // inspection_verbs.cpp
 VerbAction status_verb(Fields& parameters);
 VerbAction ring_verb(Fields& parameters);
+VerbAction route_verb(Fields& parameters);
 VerbAction groups_verb(Fields& parameters);
 VerbAction clients_verb(Fields& parameters);
 VerbAction tree_verb(Fields& parameters);

@@ -4,14 +4,18 @@
 
 namespace canopy::client {
 
-AbandonedJobs::~AbandonedJobs() {
-  if (const std::uint64_t lost = std::min(count.load(), own); lost != 0)
-    log::warn("{}: {} jobs were lost, because no other worker could take over", group, lost);
+void note_lost_jobs(JobReport* tally, const std::string& group, std::uint64_t count) {
+  if (tally)
+    tally->lost += count;
+  else if (count != 0)
+    log::warn("{}: {} jobs were lost, because no other worker could take over", group, count);
 }
 
-void pass_on(Publisher& publisher, const JoinOptions& member,
+AbandonedJobs::~AbandonedJobs() { note_lost_jobs(tally.get(), group, std::min(count.load(), own)); }
+
+void pass_on(Publisher& publisher, const JoinOptions& member, std::shared_ptr<JobReport> tally,
              const std::vector<FeedQueue::Delivery>& jobs, std::uint64_t count) {
-  const auto logger = std::make_shared<AbandonedJobs>();
+  const auto logger = std::make_shared<AbandonedJobs>(std::move(tally));
   for (const FeedQueue::Delivery& run : jobs) {
     for (const Event& event : node::events_of(Message(std::get<Message>(run.event)), run.count)) {
       if (count-- == 0) return;

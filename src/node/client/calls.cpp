@@ -8,8 +8,6 @@ namespace {
 constexpr std::size_t calls_max = 65'536;
 constexpr std::size_t call_bytes_max = std::size_t{64} << 20;
 constexpr std::chrono::milliseconds call_wait_max{10'000};
-// The daemon has timeouts of its own. These apply if it hangs.
-constexpr std::chrono::seconds answer_time_max{90};
 constexpr std::chrono::seconds reply_grace{2};
 // What the Publisher leaves of the daemon's limits for sending (ControlLimits).
 constexpr std::size_t requests_to_one_max = 240;
@@ -62,10 +60,8 @@ void Calls::expire_at(MonoTime time, std::uint64_t number, Entry& entry) {
 }
 
 void Calls::flush() {
-  const control::Version& daemon = uplink_.version();
   for (Line& line : lines_) {
-    const std::size_t limit =
-        &line == &lines_[2] && daemon.library_options() ? requests_to_one_max : line_calls_max;
+    const std::size_t limit = &line == &lines_[2] ? requests_to_one_max : line_calls_max;
     while (uplink_.is_online() && !line.waiting.empty() && line.calls < limit &&
            line.bytes < line_bytes_max) {
       const std::uint64_t number = line.waiting.extract(line.waiting.begin()).value();
@@ -83,8 +79,6 @@ void Calls::flush() {
 void Calls::send(std::uint64_t number) {
   Entry& entry = entries_.at(number);
   if (!entry.is_wanted()) return cancel(number);
-  if (entry.new_option && !uplink_.version().library_options())
-    return finish(number, too_old_for(entry.new_option));
   const MonoTime now = net::mono_now();
   const bool has_deadline = entry.request.header.ask().within_ms() != 0;
   if (has_deadline) {
@@ -103,7 +97,7 @@ void Calls::send(std::uint64_t number) {
     ++load->calls;
     load->bytes += entry.request.body.size();
   }
-  expire_at(has_deadline ? entry.deadline + reply_grace : now + answer_time_max, number, entry);
+  expire_at(has_deadline ? entry.deadline + reply_grace : now + answer_time_max_, number, entry);
 }
 
 void Calls::on_answer(std::uint64_t number, const control::AnswerEnvelope& answer, bool more) {

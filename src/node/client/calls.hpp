@@ -25,10 +25,11 @@ class Calls {
     std::function<bool()> is_wanted;
     // Otherwise it fails with `unreachable` if its connection ends.
     bool may_repeat = true;
-    const char* new_option = nullptr;  // it needs Version.library_options
   };
 
-  explicit Calls(Uplink& uplink) : uplink_(uplink) {}
+  // The daemon has timeouts of its own. `answer_time_max` applies if it hangs.
+  Calls(Uplink& uplink, Duration answer_time_max)
+      : uplink_(uplink), answer_time_max_(answer_time_max) {}
 
   // Returns a number for cancel(). Beyond 65,536 calls or 64 MiB, it fails with queue_full.
   std::uint64_t start(Call call);
@@ -72,6 +73,7 @@ class Calls {
   void finish(std::uint64_t number, error_code error);
 
   Uplink& uplink_;
+  const Duration answer_time_max_;
   std::map<std::uint64_t, Entry> entries_;
   std::array<Line, 3> lines_;  // other calls, requests to all, and requests to one
   std::uint64_t last_number_ = 0;

@@ -14,7 +14,6 @@ namespace canopy::client {
 namespace {
 
 constexpr std::chrono::seconds rejoin_wait_max{1};
-constexpr std::chrono::seconds reconnect_pause_max{1};
 constexpr std::chrono::seconds token_wait_max{20};
 
 RequestResult replies_in(const Calls::Answers& answers) {
@@ -33,13 +32,6 @@ RequestResult replies_in(const Calls::Answers& answers) {
                               node::payload_of(content, answer.body)});
   }
   return result;
-}
-
-const char* new_option_of(const RequestOptions& options) {
-  if (!options.wait_for_member) return "wait_for_member";
-  if (options.replies_max < RequestOptions().replies_max) return "replies_max";
-  return options.replies_bytes_max < RequestOptions().replies_bytes_max ? "replies_bytes_max"
-                                                                        : nullptr;
 }
 
 // As JoinOptions::flow describes. Unset selects the daemon's default.
@@ -61,7 +53,7 @@ Client::Client(boost::asio::io_context& io, NodeOptions options, std::vector<Dae
       hooks_(std::move(hooks)),
       uplink_(io, std::move(daemons),
               options_.cluster == NodeOptions().cluster ? "" : options_.cluster,
-              reconnect_pause_max, *this),
+              hooks_.reconnect_pause_max, *this),
       publisher_(uplink_, options_.mailbox_bytes_max),
       subscriptions_{uplink_, publisher_, std::move(host), std::move(executor)} {}
 
@@ -76,25 +68,22 @@ void Client::start(Done<> done) {
     return done->fail(state_ > NodeState::active ? errc::shutting_down : errc::busy);
   state_ = NodeState::joining;
   starting_ = done;
-  uplink_.prefer_majority();
+  if (!hooks_.owner) uplink_.prefer_majority();
   uplink_.start();
 }
 
-std::optional<Failure> Client::objection(const control::Status& status) {
-  if (!is_ready(status, DaemonService::groups))
-    return Failure("is not in its ring", static_cast<unsigned>(errc::not_active));
-  // Daemons up to 0.2.0 cannot take jobs back.
-  if (!uplink_.version().log_labels() || !uplink_.version().anycast_streams())
-    return Failure("is too old for a client: upgrade canopyd",
-                   static_cast<unsigned>(errc::version));
-  return std::nullopt;
+std::optional<Failure> Client::objection(const control::Greeting& daemon) {
+  if (hooks_.owner) return hooks_.owner->objection(daemon);
+  if (is_ready(daemon, DaemonService::groups)) return std::nullopt;
+  return Failure("is not in its ring", static_cast<unsigned>(errc::not_active));
 }
 
 void Client::on_online() {
   if (!std::exchange(logged_, {}).empty())
     log::info("connected to {}", uplink_.connection().address().name);
   denied_since_ = never;
-  hooks_.limit_payload(payload_limit());
+  if (hooks_.limit_payload) hooks_.limit_payload(payload_limit());
+  if (hooks_.owner) hooks_.owner->on_online();
   if (state_ == NodeState::joining) {
     state_ = NodeState::active;
     starting_->complete({});
@@ -109,8 +98,12 @@ void Client::on_online() {
 }
 
 void Client::on_offline(const Failure& reason) {
-  logged_ = reason.what();
-  log::warn("{}; reconnecting", logged_);
+  if (hooks_.owner) {
+    hooks_.owner->on_offline(reason);
+  } else {
+    logged_ = reason.what();
+    log::warn("{}; reconnecting", logged_);
+  }
   saying_goodbye_ = false;
   publisher_.on_offline();
   calls_.on_offline();
@@ -119,13 +112,15 @@ void Client::on_offline(const Failure& reason) {
 }
 
 void Client::on_round_failed(const Failure& problems, bool is_conclusive) {
-  if ((!logged_.empty() || !is_conclusive) && logged_ != problems.what()) {
+  if (hooks_.owner) {
+    hooks_.owner->on_round_failed(problems, is_conclusive);
+  } else if ((!logged_.empty() || !is_conclusive) && logged_ != problems.what()) {
     logged_ = problems.what();
     log::warn("{}; trying again", logged_);
   }
   if (!is_conclusive) return;
   if (state_ == NodeState::joining) {
-    hooks_.failed(problems.what());
+    if (hooks_.failed) hooks_.failed(problems.what());
     failure_ = error_of(problems.code(), 0, problems.what());
     starting_->fail(failure_);
     close({});
@@ -150,6 +145,7 @@ void Client::on_denied(error_code error) {
 }
 
 void Client::after_answer() {
+  if (hooks_.owner) hooks_.owner->after_answer();
   rejoining_ =
       rejoining_ && std::ranges::any_of(subscriptions_.all, &RemoteSubscription::is_joining);
   if (uplink_.is_online() && !rejoining_) {
@@ -179,8 +175,7 @@ void Client::stop_if_settled() {
   if (!uplink_.connection().is_idle()) return;
   if (std::exchange(saying_goodbye_, true)) return close({});
   // Its answer shows that the daemon has read the last confirmations.
-  uplink_.connection().start(control::request(&control::Request::mutable_version),
-                             [](const control::AnswerEnvelope&, bool) {});
+  uplink_.connection().start(control::hello(), [](const control::AnswerEnvelope&, bool) {});
 }
 
 void Client::wait(Done<> done) {
@@ -223,7 +218,7 @@ error_code Client::refusal(const GroupName* group, bool may_be_long) const {
 }
 
 std::size_t Client::payload_limit() const {
-  const std::size_t of_daemon = uplink_.version().payload_bytes_max();
+  const std::size_t of_daemon = uplink_.daemon().payload_bytes_max();
   return options_.payload_bytes_max == wire::default_max_payload
              ? of_daemon
              : std::min(of_daemon, options_.payload_bytes_max);
@@ -237,7 +232,26 @@ void Client::publish(Publication terms, const wire::Batch& batch) {
   terms.done->report({0, batch.count, error});
 }
 
-void Client::join(const GroupName& group, JoinOptions options, Done<Subscription> done) {
+bool Client::report_processed(std::uint64_t bytes) {
+  control::Progress progress;
+  progress.set_bytes(bytes);
+  return notify(std::move(progress));
+}
+
+void Client::ask_for_losses() {
+  control::Progress progress;
+  progress.set_wants_losses(true);
+  notify(std::move(progress));
+}
+
+bool Client::notify(control::Progress progress) {
+  return (uplink_.is_online() || uplink_.is_leaving()) &&
+         uplink_.connection().notify(
+             control::request(&control::Request::mutable_progress, std::move(progress)));
+}
+
+void Client::join_with(const GroupName& group, JoinOptions options, SubscriberTerms terms,
+                       Done<Subscription> done) {
   if (const error_code error = refusal(&group, options.direct)) return done->fail(error);
   if (const auto kind = peer::classify_join(node::to_wire(group, uplink_.cluster()), options);
       !kind)
@@ -246,7 +260,9 @@ void Client::join(const GroupName& group, JoinOptions options, Done<Subscription
     return done->fail(explained(errc::limit, ErrorCause::table_full, "groups_joined_max"));
   options.flow = flow_of(options, options_.flow.policy);
   if (options.name.empty()) options.name = name();
-  std::make_shared<RemoteSubscription>(subscriptions_, group, std::move(options), done)->start();
+  std::make_shared<RemoteSubscription>(subscriptions_, group, std::move(options), std::move(terms),
+                                       done)
+      ->start();
 }
 
 void Client::request(const GroupName& group, const Payload& payload, const RequestOptions& options,
@@ -268,7 +284,7 @@ void Client::request(const GroupName& group, const Payload& payload, const Reque
   };
   // Among peers too, a request to one member may be served twice.
   id->sequence = calls_.start({std::move(envelope), finish, [done] { return !done->claimed(); },
-                               options.to == Audience::one, new_option_of(options)});
+                               options.to == Audience::one});
 }
 
 void Client::cancel_request(const wire::MessageId& id) { calls_.cancel(id.sequence); }

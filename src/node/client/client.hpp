@@ -1,5 +1,6 @@
-// What a Node runs instead of a peer if NodeOptions::client is set: its life cycle and its
-// messaging. queries.hpp has the other operations. For the node's thread.
+// The client of a daemon: its life cycle and its messaging. queries.hpp has the other operations.
+// A Node runs it on the node's thread if NodeOptions::client is set, and the `canopy` command runs
+// it on its main thread. Not thread-safe.
 #pragma once
 
 #include <canopy/options.hpp>
@@ -16,8 +17,12 @@ using Done = const std::shared_ptr<Promise<Results...>>&;
 class Client final : private Uplink::Events {
  public:
   struct Hooks {
-    std::function<void(const std::string& text)> failed;  // to start
-    std::function<void(std::size_t bytes)> limit_payload;
+    std::function<void(const std::string& text)> failed = {};  // to start
+    std::function<void(std::size_t bytes)> limit_payload = {};
+    // If it is set, it chooses among the daemons, and hears of the connection instead of the log.
+    Uplink::Events* owner = nullptr;
+    std::chrono::milliseconds reconnect_pause_max = std::chrono::seconds(1);
+    Duration answer_time_max = std::chrono::seconds(90);
   };
 
   Client(boost::asio::io_context& io, NodeOptions options, std::vector<DaemonAddress> daemons,
@@ -31,7 +36,11 @@ class Client final : private Uplink::Events {
   void start(Done<> done);
   void stop(Done<> done);
   void wait(Done<> done);
-  void join(const GroupName& group, JoinOptions options, Done<Subscription> done);
+  void join(const GroupName& group, JoinOptions options, Done<Subscription> done) {
+    join_with(group, std::move(options), {}, done);
+  }
+  void join_with(const GroupName& group, JoinOptions options, SubscriberTerms terms,
+                 Done<Subscription> done);
   // Sets `id` for cancel_request().
   void request(const GroupName& group, const Payload& payload, const RequestOptions& options,
                const std::shared_ptr<wire::MessageId>& id, Done<RequestResult> done);
@@ -41,32 +50,42 @@ class Client final : private Uplink::Events {
 
   void publish(Publication terms, const wire::Batch& batch);
   void break_chain(std::uint64_t chain) { publisher_.break_chain(chain); }
+  bool awaits_publish_answer() const noexcept { return publisher_.awaits_answer(); }
+
+  // For subscribers with SubscriberTerms::limits, whose speed the daemon judges by these reports.
+  // Returns false, and reports nothing, if no daemon takes the report now.
+  bool report_processed(std::uint64_t bytes);
+  // The daemon sends its loss reports ahead of the messages that wait there.
+  void ask_for_losses();
+
+  // Ends everything at once. `outcome` is that of stop().
+  void close(error_code outcome);
 
   // Why no operation on this group, if any, can start.
   error_code refusal(const GroupName* group, bool may_be_long = false) const;
   // It is `joining` while no daemon is connected.
   NodeState state() const noexcept;
   const std::string& name() const noexcept { return options_.name; }
+  std::size_t payload_limit() const;
+  const peer::HostHandle& host() const noexcept { return *subscriptions_.host; }
   Calls& calls() noexcept { return calls_; }
   Uplink& uplink() noexcept { return uplink_; }
 
  private:
-  std::optional<Failure> objection(const control::Status& status) override;
+  std::optional<Failure> objection(const control::Greeting& daemon) override;
   void on_online() override;
   void on_offline(const Failure& reason) override;
   void on_round_failed(const Failure& problems, bool is_conclusive) override;
   void after_answer() override;
 
-  std::size_t payload_limit() const;
   void stop_if_settled();
   void on_denied(error_code error);
-  // `outcome` is that of stop().
-  void close(error_code outcome);
+  bool notify(control::Progress progress);
 
   const NodeOptions options_;
   const Hooks hooks_;
   Uplink uplink_;
-  Calls calls_{uplink_};
+  Calls calls_{uplink_, hooks_.answer_time_max};
   Publisher publisher_;
   SubscriptionContext subscriptions_;
   NodeState state_ = NodeState::created;

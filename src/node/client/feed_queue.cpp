@@ -24,14 +24,17 @@ FeedQueue::FeedQueue(boost::asio::any_io_executor executor, GroupName group,
 }
 
 void FeedQueue::on_asked_for_more() noexcept {
-  if (confirms_singly_) return;
+  if (confirmation_ != Confirmation::by_receiving) return;
   if (std::exchange(progress_.jobs_done, progress_.jobs_started) != progress_.jobs_started)
     tell(Told::urgently);
 }
 
 void FeedQueue::confirm(std::uint64_t number) {
   const std::lock_guard guard(*this);
-  progress_.jobs_done += progress_.unfinished.erase(number);
+  if (confirmation_ == Confirmation::in_order)
+    progress_.jobs_done = number;
+  else
+    progress_.jobs_done += progress_.unfinished.erase(number);
   tell(Told::urgently);
 }
 
@@ -75,7 +78,7 @@ void FeedQueue::charge(const Message& run, std::uint32_t count, std::size_t byte
 void FeedQueue::on_taken(const Message& first, std::uint32_t count) noexcept {
   if (is_exclusive(first)) {
     if (first.anycast && first.request) return;
-    for (std::uint32_t i = 1; confirms_singly_ && i <= count; ++i)
+    for (std::uint32_t i = 1; confirmation_ == Confirmation::singly && i <= count; ++i)
       progress_.unfinished.insert(progress_.jobs_started + i);
     progress_.jobs_started += count;
     return;

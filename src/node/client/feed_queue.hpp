@@ -14,6 +14,13 @@ class FeedQueue final : public node::SharedQueue {
  public:
   using NumberedJobs = std::map<std::uint64_t, Message>;  // from 1, in the order of taking
 
+  // What finishes a job that the subscriber has taken.
+  enum class Confirmation : std::uint8_t {
+    by_receiving,  // asking for more
+    singly,        // confirm() with its number
+    in_order,      // confirm() with its number or a later one
+  };
+
   // They run on any thread, and must not block or call back.
   struct Hooks {
     std::function<void(bool urgent)> progressed;
@@ -26,7 +33,7 @@ class FeedQueue final : public node::SharedQueue {
     std::size_t freed_bytes = 0;  // since the last call
     std::uint64_t jobs_started = 0;
     std::uint64_t jobs_done = 0;
-    std::set<std::uint64_t> unfinished = {};  // after confirm_singly()
+    std::set<std::uint64_t> unfinished = {};  // with Confirmation::singly
   };
 
   FeedQueue(boost::asio::any_io_executor executor, GroupName group, const JoinOptions& options,
@@ -39,9 +46,9 @@ class FeedQueue final : public node::SharedQueue {
   std::size_t charged_bytes() const noexcept { return charged_; }
   Progress take_progress();
 
-  // From now on, only confirm() finishes a job. Call it before any is taken.
-  void confirm_singly() noexcept { confirms_singly_ = true; }
-  bool confirms_singly() const noexcept { return confirms_singly_; }
+  // Call it before any job is taken.
+  void set_confirmation(Confirmation kind) noexcept { confirmation_ = kind; }
+  Confirmation confirmation() const noexcept { return confirmation_; }
   void confirm(std::uint64_t number);
   // Call it before leave() with the unconfirmed jobs, of which the daemon may have no copies.
   void abandon(NumberedJobs jobs);
@@ -79,7 +86,7 @@ class FeedQueue final : public node::SharedQueue {
   const Hooks hooks_;
   const std::size_t urgent_bytes_;
   std::atomic<std::size_t> charged_ = 0;
-  std::atomic<bool> confirms_singly_ = false;
+  std::atomic<Confirmation> confirmation_ = Confirmation::by_receiving;
   // Guarded by lock().
   NumberedJobs abandoned_;
   std::multiset<std::uint64_t> holds_;  // jobs_done at the start of each

@@ -15,8 +15,6 @@ control::Join join_for(const GroupName& group, const JoinOptions& options) {
   control::Join join;
   join.set_name(group.name);
   join.set_creator(group.creator);
-  join.set_batches(true);
-  join.set_named_batches(true);
   join.set_window(window);
   join.set_work_window(window);
   join.set_no_anycast(!options.accept_anycast);
@@ -55,17 +53,6 @@ control::Join join_for(const GroupName& group, const JoinOptions& options) {
     join.mutable_resume_after()->set_sequence(options.resume_after->sequence);
   }
   return join;
-}
-
-const char* new_option_of(const JoinOptions& options) {
-  if (options.at_most_once) return "at_most_once";
-  if (options.direct) return "direct";
-  if (options.origin != 0) return "origin";
-  if (options.until) return "until";
-  if (options.token_only) return "token_only";
-  if (options.prefetch != 0) return "prefetch";
-  // Such a daemon can hold back only all of a client's subscriptions at once.
-  return options.flow == FlowPolicy::wait && options.queue_group.empty() ? "flow=wait" : nullptr;
 }
 
 node::Run run_in(const control::AnswerEnvelope& answer, const GroupName& group) {

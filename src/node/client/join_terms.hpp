@@ -10,9 +10,6 @@ namespace canopy::client {
 
 control::Join join_for(const GroupName& group, const JoinOptions& options);
 
-// The first option that needs Version.library_options, or null.
-const char* new_option_of(const JoinOptions& options);
-
 // The messages of a Message or MessageBatch answer to a Join of `group`. They share its bytes.
 node::Run run_in(const control::AnswerEnvelope& answer, const GroupName& group);
 

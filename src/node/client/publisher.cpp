@@ -1,6 +1,5 @@
 #include "node/client/publisher.hpp"
 
-#include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "overlay/wire/key_header.hpp"
 #include "overlay/wire/log_labels.hpp"
@@ -21,22 +20,15 @@ constexpr std::size_t broken_chains_max = 4096;
 constexpr Duration others_pause_max = std::chrono::seconds(1);
 constexpr Duration others_rejoin_time = std::chrono::milliseconds(300);
 
-RequestWindow lane_window() {
+RequestWindow lane_window(const Publication& terms) {
+  if (terms.first_number != 0)
+    return {batches_in_flight_max, batches_in_flight_max, bytes_in_flight_max};
   constexpr std::size_t batches = batches_in_flight_max / lane_share;
   constexpr std::size_t bytes = bytes_in_flight_max / lane_share;
   return {batches, batches, bytes / 2, bytes};
 }
 
 bool has_long_name(const Publication& terms) { return terms.group.name.size() > max_name_size; }
-
-// The first option that needs Version.library_options, or null.
-const char* new_option_of(const Publication& terms) {
-  const PublishOptions& options = terms.options;
-  if (options.long_name && has_long_name(terms)) return "long_name";
-  if (options.origin != 0) return "origin";
-  if (options.sender != 0) return "sender";
-  return options.only_queue_group.empty() ? nullptr : "only_queue_group";
-}
 
 // Empty if the messages have their own.
 std::string name_of(const Publication& terms, const wire::Batch& batch) {
@@ -66,7 +58,8 @@ void Publisher::publish(Publication terms, const wire::Batch& batch) {
   if (bytes_ >= bytes_max_) return settle(number, batch.count, errc::queue_full);
   open.bytes = sizeof(Open) + batch.body.size();
   bytes_ += open.bytes;
-  if (open.to_one) {
+  // The daemon lets a chain of anycasts wait for as long as its earlier messages are being taken.
+  if (open.to_one && open.options.chain == 0) {
     const std::chrono::milliseconds within(control::to_ms(open.options.members_time));
     open.deadline = net::mono_now() + (within.count() == 0 ? anycast_wait_max : within);
     open.timer = uplink_.timers().at(open.deadline, [this, number] { expire(number); });
@@ -117,8 +110,8 @@ void Publisher::flush() {
     const auto [number, batch] = pipeline_.take_waiting(goes_singly(open));
     const auto lane = lanes_.find(name_of(open, batch));
     if (lane == lanes_.end() || lane->second.window.has_room()) {
-      const error_code error = refusal(number, open);
-      error ? settle(number, batch.count, error) : send_wanted(number, batch);
+      is_broken(number, open) ? settle(number, batch.count, errc::chain_broken)
+                              : send_wanted(number, batch);
     } else if (!lane->first.empty() && open.options.chain == 0 && open.options.sender == 0 &&
                has_stalled(lane->second)) {
       lane->second.overtaken.hold(number, batch);
@@ -131,7 +124,6 @@ void Publisher::flush() {
 
 // Around a stall, each message of a named batch has to take its own lane.
 bool Publisher::goes_singly(const Open& open) {
-  if (!uplink_.version().library_options()) return open.named || !open.ids.empty();
   if (!open.named) return has_long_name(open);
   const auto shared = lanes_.find("");
   return !overtaken_.empty() || (shared != lanes_.end() && !shared->second.window.has_room() &&
@@ -157,12 +149,9 @@ void Publisher::restore_overtaken(Lane& lane) {
   }
 }
 
-error_code Publisher::refusal(std::uint64_t number, const Open& open) const {
-  if (const auto broken = broken_chains_.find(open.options.chain);
-      broken != broken_chains_.end() && number >= broken->second)
-    return errc::chain_broken;
-  const char* const option = uplink_.version().library_options() ? nullptr : new_option_of(open);
-  return option ? too_old_for(option) : error_code();
+bool Publisher::is_broken(std::uint64_t number, const Open& open) const {
+  const auto broken = broken_chains_.find(open.options.chain);
+  return broken != broken_chains_.end() && number >= broken->second;
 }
 
 // Sends the messages before the first that was cancelled. Those after it take their turn again.
@@ -179,8 +168,8 @@ void Publisher::send_wanted(std::uint64_t number, const wire::Batch& batch) {
 
 void Publisher::send(std::uint64_t number, const wire::Batch& batch) {
   const MonoTime now = net::mono_now();
-  const auto lane =
-      lanes_.try_emplace(name_of(find(number)->second, batch), Lane{lane_window(), now}).first;
+  const Open& open = find(number)->second;
+  const auto lane = lanes_.try_emplace(name_of(open, batch), Lane{lane_window(open), now}).first;
   const Sent sent{pipeline_.start(number, batch, now), lane,
                   lane->second.window.sent(batch.body.size(), now)};
   try {
@@ -211,7 +200,7 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
   out.set_ack(static_cast<std::uint32_t>(options.require_storage ? std::max(options.ack, Ack::root)
                                                                  : options.ack));
   out.set_members_time_ms(control::to_ms(options.members_time));
-  if (open.to_one && out.members_time_ms() != 0)
+  if (open.deadline != never && out.members_time_ms() != 0)
     out.set_members_time_ms(std::max(
         1U, control::to_ms(
                 std::chrono::ceil<std::chrono::milliseconds>(open.deadline - net::mono_now()))));
@@ -227,6 +216,10 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
   out.set_sender(options.sender);
   out.set_expects_reply(options.expects_reply);
   out.set_unhurried(options.unhurried);
+  if (open.first_number != 0 && !open.to_one) {
+    out.set_id(options.id);
+    out.set_first_number(open.first_number + (number - first));
+  }
   if (open.ids.empty()) return request;
   if (batch.count == 1) {
     out.set_id(open.ids[number - first]);
@@ -241,8 +234,11 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
 
 void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more) {
   const auto retries = [this](const PublishOutcome& outcome) {
-    return outcome.failure && (uplink_.note_shutdown(*outcome.failure) ||
-                               (uplink_.is_leaving() && is(*outcome.failure, errc::chain_broken)));
+    if (!outcome.failure) return false;
+    if (!uplink_.note_shutdown(*outcome.failure))
+      return uplink_.is_leaving() && is(*outcome.failure, errc::chain_broken);
+    if (!outcome.failure->not_started()) note_unconfirmed(outcome.number, outcome.count);
+    return true;
   };
   const MonoTime now = net::mono_now();
   pipeline_.on_answer(sent.flight, answer.header, more, now, retries,
@@ -255,22 +251,23 @@ void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answe
   if (lane.window.in_flight() == 0) lanes_.erase(sent.lane);
 }
 
+void Publisher::note_unconfirmed(std::uint64_t number, std::uint32_t count) {
+  const auto& [first, open] = *find(number);
+  open.done->on_unconfirmed(static_cast<std::uint32_t>(number - first), count);
+}
+
 void Publisher::on_outcome(const PublishOutcome& outcome) {
   const auto& [number, count, published, failure] = outcome;
   PublishResult first = value_of(published);
   if (failure) first.retry_after = std::chrono::milliseconds(failure->retry_after_ms());
-  error_code error = failure ? error_of(*failure) : error_code();
-  // Daemons up to 0.4.0 ignore the option.
-  if (!error && !first.persisted && find(number)->second.options.require_storage)
-    error = explained(errc::no_storage, ErrorCause::not_stored);
-  settle(number, count, error, std::move(first));
+  settle(number, count, failure ? error_of(*failure) : error_code(), std::move(first));
 }
 
 void Publisher::settle(std::uint64_t number, std::uint32_t count, error_code error,
                        PublishResult first) {
   const auto found = find(number);
   Open& open = found->second;
-  if (error) break_chain(open.options.chain, number);
+  if (error && !open.to_one) break_chain(open.options.chain, number);
   open.done->report(
       {static_cast<std::uint32_t>(number - found->first), count, error, std::move(first)});
   open.unsettled -= count;
@@ -292,7 +289,7 @@ void Publisher::break_chain(std::uint64_t chain, std::uint64_t number) {
 
 void Publisher::on_offline() {
   paused_ = true;
-  pipeline_.on_disconnected();
+  pipeline_.on_disconnected(std::bind_front(&Publisher::note_unconfirmed, this));
   offline_since_ = std::min(offline_since_, net::mono_now());
   for (auto& [name, lane] : lanes_) restore_overtaken(lane);
   lanes_.clear();

@@ -24,6 +24,9 @@ struct Publication {
   node::BatchObserverRef done = {};
   std::vector<std::string> ids = {};  // empty, or one for each message
   bool named = false;                 // it is a named batch, and `group` has only the creator
+  // Not 0: the number of its first message in a series (message_series.hpp), which `options.id`
+  // names. A series limits its own window.
+  std::uint64_t first_number = 0;
 };
 
 // The key that a message was published with, or nothing.
@@ -52,6 +55,7 @@ class Publisher {
   // Later batches fail with shutting_down.
   void close() noexcept { closed_ = true; }
   bool is_settled() const noexcept { return open_.empty(); }
+  bool awaits_answer() const noexcept { return pipeline_.batches_in_flight() != 0; }
 
  private:
   // The batches of one group that are in flight. Named batches share the lane without a name.
@@ -81,11 +85,12 @@ class Publisher {
   bool goes_singly(const Open& open);
   bool has_stalled(const Lane& lane);
   void restore_overtaken(Lane& lane);
-  error_code refusal(std::uint64_t number, const Open& open) const;
+  bool is_broken(std::uint64_t number, const Open& open) const;
   void send_wanted(std::uint64_t number, const wire::Batch& batch);
   void send(std::uint64_t number, const wire::Batch& batch);
   control::RequestEnvelope request_for(std::uint64_t number, const wire::Batch& batch);
   void on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more);
+  void note_unconfirmed(std::uint64_t number, std::uint32_t count);
   void on_outcome(const PublishOutcome& outcome);
   void settle(std::uint64_t number, std::uint32_t count, error_code error,
               PublishResult first = {});

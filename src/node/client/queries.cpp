@@ -1,77 +1,55 @@
 #include "node/client/queries.hpp"
 
-#include <ctime>
-
-#include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "base/text.hpp"
+#include "node/client/connection/reconnecting.hpp"
 #include "node/client/verb_results.hpp"
-#include "overlay/peer/common/values.hpp"
 
 namespace canopy::client {
 namespace {
 
 namespace json = boost::json;
-using control::Answer;
-using control::Request;
 
 enum class Effect : std::uint8_t { none, repeatable, once };
 
-wire::GroupName wire_name(const GroupName& group) { return {group.name, group.creator}; }
+struct Query {
+  std::string verb;
+  Effect effect = Effect::none;
+  const GroupName* group = nullptr;
+  std::string secret = {};
+  json::object parameters = {};
+};
 
-Answer merged(const Calls::Answers& parts) {
-  Answer whole;
-  for (const control::AnswerEnvelope& part : parts) whole.MergeFrom(part.header);
-  return whole;
-}
-
-void start_call(Client& client, const GroupName* group, control::RequestEnvelope request,
-                Effect effect, const auto& done, decltype(Calls::Call::done) finish) {
-  if (const error_code error = client.refusal(group)) return done->fail(error);
-  const auto is_wanted = [done, effect] {
+void start_call(Client& client, const Query& query, const auto& done,
+                decltype(Calls::Call::done) finish) {
+  if (const error_code error = client.refusal(query.group)) return done->fail(error);
+  const auto is_wanted = [done, effect = query.effect] {
     if (effect != Effect::none) done->commit();
     return !done->claimed();
   };
-  client.calls().start({std::move(request), std::move(finish), is_wanted, effect != Effect::once});
+  client.calls().start({verb_request(query.verb, query.group ? *query.group : GroupName(),
+                                     query.secret, query.parameters),
+                        std::move(finish), is_wanted, query.effect != Effect::once});
 }
 
-// `field`, if given, selects the result in the answer.
-void call(Client& client, const GroupName* group, control::RequestEnvelope request, Effect effect,
-          const auto& done, auto... field) {
-  start_call(client, group, std::move(request), effect, done,
-             [done, field...](error_code error, const Calls::Answers& answers) {
-               if (error) return done->fail(error);
-               const Answer answer = merged(answers);
-               const bool is_missing =
-                   (... || (&(answer.*field)() == &(Answer::default_instance().*field)()));
-               is_missing ? done->fail(errc::protocol)
-                          : done->complete({}, value_of((answer.*field)())...);
-             });
+void complete_with(const auto& done, const Calls::Answers& answers, const auto& read) {
+  auto result = read_result(answers, read);
+  result ? done->complete({}, std::move(*result)) : done->fail(result.error());
 }
 
-void call_verb(Client& client, const char* verb, const GroupName* group, const std::string& secret,
-               const json::object& parameters, Effect effect, const auto& done, auto read) {
-  control::Call request;
-  request.set_verb(verb);
-  if (group) *request.mutable_group() = control::to_proto(wire_name(*group));
-  request.set_token(secret);
-  request.set_parameters(json::serialize(parameters));
-  const auto finish = [done, read](error_code error, const Calls::Answers& answers) {
-    if (error) return done->fail(error);
-    std::string text;
-    for (const control::AnswerEnvelope& part : answers) text += part.body.view();
-    try {
-      done->complete({}, read(json::parse(text)));
-    } catch (const std::exception&) {
-      done->fail(errc::protocol);
-    }
-  };
-  start_call(client, group, control::request(&Request::mutable_call, request), effect, done,
-             finish);
+void call(Client& client, const Query& query, const auto& done, auto read) {
+  start_call(client, query, done, [done, read](error_code error, const Calls::Answers& answers) {
+    error ? done->fail(error) : complete_with(done, answers, read);
+  });
 }
 
-// A longer list would make the daemon close the connection.
+void call(Client& client, const Query& query, Done<> done) {
+  start_call(client, query, done,
+             [done](error_code error, const Calls::Answers&) { done->complete(error); });
+}
+
 bool fits(const AccessList& list) {
   return std::ranges::all_of(
       std::array{&list.publish, &list.join, &list.manage}, [](const Grant* grant) {
@@ -79,82 +57,111 @@ bool fits(const AccessList& list) {
       });
 }
 
-control::AccessRights rights_of(const AccessList& list) {
-  control::AccessRights rights;
-  *rights.mutable_publish() = control::to_proto(node::to_wire(list.publish));
-  *rights.mutable_join() = control::to_proto(node::to_wire(list.join));
-  *rights.mutable_manage() = control::to_proto(node::to_wire(list.manage));
-  return rights;
+json::object grants_of(const AccessList& list) {
+  return {{"publish", to_text(list.publish)},
+          {"join", to_text(list.join)},
+          {"manage", to_text(list.manage)}};
 }
 
-control::RequestEnvelope create_request(const GroupName& group, const CreateOptions& options) {
-  auto request = control::group_request(&Request::mutable_create, wire_name(group), options.token);
-  control::Create& out = *request.header.mutable_create();
-  out.set_mode(static_cast<std::uint32_t>(options.mode));
-  if (options.access != AccessList()) *out.mutable_access() = rights_of(options.access);
-  out.set_ignore_subscribers(options.flow == FlowPolicy::drop);
-  out.mutable_retention()->set_age_ms(static_cast<std::uint64_t>(options.retention.age.count()));
-  out.mutable_retention()->set_bytes(options.retention.bytes);
-  for (const std::string& subject : options.subjects) out.add_subjects(subject);
-  return request;
+json::object limits_of(const RetentionChange& change) {
+  const auto& [age, bytes] = change;
+  json::object limits;
+  if (age) limits["max_age"] = age->count() == 0 ? "0" : fmt::format("{}ms", age->count());
+  if (bytes) limits["max_size"] = std::to_string(*bytes);
+  return limits;
+}
+
+Query create_query(const GroupName& group, const CreateOptions& options) {
+  json::object settings = grants_of(options.access);
+  if (options.access.manage == AccessList().manage) settings.erase("manage");  // the daemon's right
+  settings["mode"] = to_string(options.mode);
+  settings["flow"] = options.flow == FlowPolicy::drop ? "drop" : "auto";
+  settings["subjects"] = json::array(options.subjects.begin(), options.subjects.end());
+  if (options.mode == GroupMode::durable) {
+    const json::object limits = limits_of({options.retention.age, options.retention.bytes});
+    settings.insert(limits.begin(), limits.end());
+  }
+  return {"create", Effect::repeatable, &group, options.token, std::move(settings)};
 }
 
 // As ReplayStart::parse() reads it.
 std::string text_of(const ReplayStart& start) {
   if (start.kind == ReplayStart::Kind::earliest) return "1";
   if (start.kind == ReplayStart::Kind::position) return std::to_string(start.value);
-  const auto seconds = static_cast<std::time_t>(start.value / 1000);
-  std::tm time{};
-  ::gmtime_r(&seconds, &time);
-  return fmt::format("{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", time.tm_year + 1900,
-                     time.tm_mon + 1, time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec,
+  return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(start.value / 1000)),
                      start.value % 1000);
+}
+
+auto definition_reader(Client& client, GroupName group) {
+  if (group.creator.empty()) group.creator = client.uplink().cluster();
+  return std::bind_front(definition_in, std::move(group));
+}
+
+// What the daemon tells a client that may not inspect it.
+NodeStatus status_of(const control::Greeting& daemon) {
+  NodeStatus status;
+  status.self = value_of(daemon.self());
+  status.state = state_of(daemon);
+  status.cluster = daemon.cluster();
+  status.rights_may_be_stale = !daemon.has_majority();
+  return status;
+}
+
+void ask_for_greeting(Client& client, Done<NodeStatus> done) {
+  const auto finish = [done](error_code error, const Calls::Answers& answers) {
+    error ? done->fail(error) : done->complete({}, status_of(answers.back().header.greeting()));
+  };
+  client.calls().start({control::hello(), finish, [done] { return !done->claimed(); }});
 }
 
 }  // namespace
 
 void create(Client& client, const GroupName& group, GroupMode mode, Done<> done) {
-  call(client, &group, create_request(group, {.mode = mode}), Effect::repeatable, done);
+  call(client, create_query(group, {.mode = mode}), done);
 }
 
 void create_with(Client& client, const GroupName& group, const CreateOptions& options,
                  Done<CreateResult> done) {
   if (!fits(options.access) || options.retention.age.count() < 0) return done->fail(errc::limit);
-  start_call(client, &group, create_request(group, options), Effect::repeatable, done,
-             [done](error_code error, const Calls::Answers& answers) {
-               const control::Answer answer = merged(answers);
-               done->complete(error,
-                              error ? CreateResult{error == errc::mode_conflict,
-                                                   mode_of(std::min(answer.failure().mode(), 3U))}
-                                    : value_of(answer.done()));
+  const auto read = std::bind_front(creation_in, options);
+  start_call(client, create_query(group, options), done,
+             [done, read](error_code error, const Calls::Answers& answers) {
+               if (!error) return complete_with(done, answers, read);
+               const auto conflict = read_result(answers, read);
+               done->complete(error, conflict ? *conflict : CreateResult());
              });
 }
 
 void access(Client& client, const GroupName& group, Done<GroupDefinition> done) {
-  call(client, &group,
-       control::request(&Request::mutable_access, control::to_proto(wire_name(group))),
-       Effect::none, done, &Answer::access);
+  access_with(client, group, {}, done);
+}
+
+void access_with(Client& client, const GroupName& group, const std::string& secret,
+                 Done<GroupDefinition> done) {
+  call(client, {"access", Effect::none, &group, secret}, done, definition_reader(client, group));
 }
 
 void set_access(Client& client, const GroupName& group, std::uint64_t version,
                 const AccessList& list, const std::string& secret, Done<GroupDefinition> done) {
   if (!fits(list)) return done->fail(errc::limit);
-  auto request = control::group_request(&Request::mutable_set_access, wire_name(group), secret);
-  request.header.mutable_set_access()->set_version(version);
-  *request.header.mutable_set_access()->mutable_access() = rights_of(list);
-  call(client, &group, std::move(request), Effect::once, done, &Answer::access);
+  json::object change = grants_of(list);
+  change["version"] = std::to_string(version);
+  call(client, {"set-access", Effect::once, &group, secret, std::move(change)}, done,
+       definition_reader(client, group));
 }
 
 void delete_group(Client& client, const GroupName& group, const std::string& secret, Done<> done) {
-  call(client, &group,
-       control::group_request(&Request::mutable_delete_group, wire_name(group), secret),
-       Effect::once, done);
+  call(client, {"delete", Effect::once, &group, secret}, done);
 }
 
 void status(Client& client, Done<NodeStatus> done) {
   if (client.state() == NodeState::active)
-    return call(client, nullptr, control::request(&Request::mutable_status), Effect::none, done,
-                &Answer::status);
+    return start_call(client, {.verb = "status", .parameters = {{"details", true}}}, done,
+                      [&client, done](error_code error, const Calls::Answers& answers) {
+                        if (error == errc::denied && client.uplink().is_online())
+                          return ask_for_greeting(client, done);
+                        error ? done->fail(error) : complete_with(done, answers, status_in);
+                      });
   NodeStatus own;
   own.self.id = Key::of(client.name());
   own.self.name = client.name();
@@ -164,91 +171,85 @@ void status(Client& client, Done<NodeStatus> done) {
 }
 
 void diagnose(Client& client, Done<std::vector<Finding>> done) {
-  call(client, nullptr, control::request(&Request::mutable_diagnose), Effect::none, done,
-       &Answer::diagnosis);
+  call(client, {"doctor"}, done, findings_in);
 }
 
-void ring(Client& client, Done<Ring> done) {
-  call(client, nullptr, control::request(&Request::mutable_ring), Effect::none, done,
-       &Answer::ring);
-}
+void ring(Client& client, Done<Ring> done) { call(client, {"ring"}, done, ring_in); }
 
 void groups(Client& client, Done<std::vector<GroupInfo>> done) {
-  call(client, nullptr, control::request(&Request::mutable_groups), Effect::none, done,
-       &Answer::groups);
+  call(client, {.verb = "groups", .parameters = {{"limit", control::listed_groups_max}}}, done,
+       std::bind_front(groups_in, client.uplink().cluster()));
 }
 
 void tree(Client& client, const GroupName& group, const std::string& secret, Done<Tree> done) {
-  call(client, &group, control::group_request(&Request::mutable_tree, wire_name(group), secret),
-       Effect::none, done, &Answer::tree);
+  call(client, {"tree", Effect::none, &group, secret}, done,
+       std::bind_front(tree_in, client.uplink().cluster()));
 }
 
 void member_count(Client& client, const GroupName& group, const std::string& secret,
                   Done<MemberCount> done) {
-  call(client, &group, control::group_request(&Request::mutable_members, wire_name(group), secret),
-       Effect::none, done, &Answer::members);
+  call(client, {"members", Effect::none, &group, secret}, done, member_count_in);
 }
 
 void route(Client& client, const Key& key, Done<Route> done) {
-  call(client, nullptr,
-       control::request(&Request::mutable_route, control::to_proto(node::to_id(key))), Effect::none,
-       done, &Answer::route);
+  call(client, {.verb = "route", .parameters = {{"key", key.to_hex()}}}, done, route_in);
 }
 
 void restrictions(Client& client, const GroupName& group, Done<GroupDefinition> done) {
-  call_verb(client, "restriction", &group, {}, {}, Effect::none, done,
-            [](const json::value& result) {
-              GroupDefinition found;
-              found.created = result.at("created").as_bool();
-              found.access.emplace().publish.everybody = !result.at("restricted").as_bool();
-              return found;
-            });
+  call(client, {"restriction", Effect::none, &group}, done, [](const json::value& result) {
+    GroupDefinition found;
+    found.created = result.at("created").as_bool();
+    found.access.emplace().publish.everybody = !result.at("restricted").as_bool();
+    return found;
+  });
+}
+
+void call_verb(Client& client, const std::string& verb, const GroupName& group,
+               const std::string& secret, const json::object& parameters, Done<json::object> done) {
+  call(client, {verb, Effect::once, group.name.empty() ? nullptr : &group, secret, parameters},
+       done, [](json::value result) { return std::move(result.as_object()); });
 }
 
 void perform(Client& client, const detail::CommitQuery& query, Done<> done) {
-  auto request =
-      control::group_request(&Request::mutable_commit, wire_name(query.group), query.secret);
-  control::Commit& commit = *request.header.mutable_commit();
-  commit.set_consumer(query.consumer);
-  if (query.position) {
-    commit.mutable_position()->set_epoch(query.position->epoch);
-    commit.mutable_position()->set_sequence(query.position->sequence);
-  }
-  call(client, &query.group, std::move(request), Effect::repeatable, done);
+  if (!is_valid_name(query.consumer)) return done->fail(errc::bad_name);
+  json::object parameters{{"consumer", query.consumer}};
+  if (query.position)
+    parameters["position"] = fmt::format("{}-{}", query.position->epoch, query.position->sequence);
+  call(client,
+       {query.position ? "commit" : "forget", Effect::repeatable, &query.group, query.secret,
+        std::move(parameters)},
+       done);
 }
 
 void perform(Client& client, const detail::HistoryQuery& query, Done<GroupHistory> done) {
-  call(client, &query.group,
-       control::group_request(&Request::mutable_history, wire_name(query.group), query.secret),
-       Effect::none, done, &Answer::history);
+  call(client, {"history", Effect::none, &query.group, query.secret}, done, history_in);
 }
 
 void perform(Client& client, const detail::RetentionQuery& query, Done<Retention> done) {
-  const auto& [age, bytes] = query.change;
-  if (age && age->count() < 0) return done->fail(errc::limit);
-  json::object limits;
-  if (age) limits["max_age"] = age->count() == 0 ? "0" : fmt::format("{}ms", age->count());
-  if (bytes) limits["max_size"] = std::to_string(*bytes);
-  call_verb(client, limits.empty() ? "history" : "set-retention", &query.group, query.secret,
-            limits, Effect::repeatable, done, retention_in);
+  if (query.change.age && query.change.age->count() < 0) return done->fail(errc::limit);
+  const json::object limits = limits_of(query.change);
+  call(client,
+       {limits.empty() ? "history" : "set-retention", Effect::repeatable, &query.group,
+        query.secret, limits},
+       done, retention_in);
 }
 
 void perform(Client& client, const detail::PurgeQuery& query, Done<PurgeResult> done) {
   json::object range;
   if (query.before) range["before"] = text_of(*query.before);
-  call_verb(client, "purge", &query.group, query.secret, range, Effect::once, done, purge_in);
+  call(client, {"purge", Effect::once, &query.group, query.secret, range}, done, purge_in);
 }
 
 void perform(Client& client, const GroupListOptions& query, Done<GroupList> done) {
   json::object page{{"all", true}};
   if (!query.prefix.empty()) page["prefix"] = query.prefix;
   if (query.after) page["after"] = query.after->to_hex();
-  call_verb(client, "groups", nullptr, query.token, page, Effect::none, done,
-            std::bind_front(group_list_in, client.uplink().cluster()));
+  call(client, {"groups", Effect::none, nullptr, query.token, page}, done,
+       std::bind_front(group_list_in, client.uplink().cluster()));
 }
 
 void perform(Client& client, detail::PeerListQuery /*query*/, Done<PeerList> done) {
-  call_verb(client, "peers", nullptr, {}, {}, Effect::none, done, peer_list_in);
+  call(client, {"peers"}, done, peer_list_in);
 }
 
 }  // namespace canopy::client

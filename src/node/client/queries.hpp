@@ -2,6 +2,8 @@
 // Where a peer would describe itself, they describe that daemon. For the node's thread.
 #pragma once
 
+#include <boost/json/object.hpp>
+
 #include <canopy/census.hpp>
 
 #include "node/client/client.hpp"
@@ -12,6 +14,9 @@ void create(Client& client, const GroupName& group, GroupMode mode, Done<> done)
 void create_with(Client& client, const GroupName& group, const CreateOptions& options,
                  Done<CreateResult> done);
 void access(Client& client, const GroupName& group, Done<GroupDefinition> done);
+// `secret` is a token, which a remote client may need.
+void access_with(Client& client, const GroupName& group, const std::string& secret,
+                 Done<GroupDefinition> done);
 void set_access(Client& client, const GroupName& group, std::uint64_t version,
                 const AccessList& list, const std::string& secret, Done<GroupDefinition> done);
 void delete_group(Client& client, const GroupName& group, const std::string& secret, Done<> done);
@@ -25,6 +30,12 @@ void member_count(Client& client, const GroupName& group, const std::string& sec
 void route(Client& client, const Key& key, Done<Route> done);
 // Only whether it was created, and who may publish. It needs fewer rights than access().
 void restrictions(Client& client, const GroupName& group, Done<GroupDefinition> done);
+
+// Any verb, with its JSON result. The group's name is empty for a verb that has none. It is not
+// repeated if its connection ends.
+void call_verb(Client& client, const std::string& verb, const GroupName& group,
+               const std::string& secret, const boost::json::object& parameters,
+               Done<boost::json::object> done);
 
 // For NodeRef::run().
 void perform(Client& client, const detail::CommitQuery& query, Done<> done);

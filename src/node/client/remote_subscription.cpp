@@ -2,9 +2,9 @@
 
 #include "base/error_text.hpp"
 #include "io/clock.hpp"
-#include "io/log.hpp"
 #include "node/client/connection/reconnecting.hpp"
 #include "node/client/join_terms.hpp"
+#include "node/client/verb_results.hpp"
 
 namespace canopy::client {
 namespace {
@@ -17,9 +17,6 @@ constexpr std::chrono::milliseconds progress_interval{50};
 constexpr std::chrono::milliseconds hold_interval{1};
 // Each Join brings another window, so a queue with this much is read before the next.
 constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
-// Daemons up to 0.4.0 have no windows, so the connection is not read while a queue is overfull.
-// After this long, that subscription is suspended instead.
-constexpr std::chrono::seconds overfull_time_max{1};
 // With more running jobs than this, later ones are confirmed only after the earlier ones.
 constexpr int unfinished_listed_max = 4096;
 
@@ -40,18 +37,22 @@ auto RemoteSubscription::posting(Member member) {
 }
 
 RemoteSubscription::RemoteSubscription(SubscriptionContext& context, const GroupName& group,
-                                       JoinOptions options,
+                                       JoinOptions options, SubscriberTerms terms,
                                        std::shared_ptr<Promise<Subscription>> joined)
     : context_(context),
       uplink_(context.uplink),
       options_(std::move(options)),
+      terms_(std::move(terms)),
       join_(join_for(group, options_)),
       joined_(std::move(joined)),
       request_(uplink_, {std::bind_front(&RemoteSubscription::next_request, this),
                          std::bind_front(&RemoteSubscription::on_answer, this),
                          std::bind_front(&RemoteSubscription::retries, this),
                          std::bind_front(&RemoteSubscription::on_interrupted, this)}),
-      work_{.shares = !options_.queue_group.empty()} {}
+      work_{.shares = !options_.queue_group.empty()} {
+  if (terms_.window != 0) join_.set_window(terms_.window);
+  if (terms_.work_window != 0) join_.set_work_window(terms_.work_window);
+}
 
 void RemoteSubscription::set_timer(Duration time, void (RemoteSubscription::*member)()) {
   uplink_.timers().cancel(timer_);
@@ -81,15 +82,17 @@ void RemoteSubscription::subscribe() {
 }
 
 std::optional<control::Join> RemoteSubscription::next_request() {
-  const bool has_windows = uplink_.version().library_options();
-  if (queue_ && queue_->charged_bytes() > (has_windows ? rejoin_bytes_max : join_.window() / 2))
-    return std::nullopt;
-  if (const char* option = has_windows ? nullptr : new_option_of(options_)) {
-    end(too_old_for(option));
-    return std::nullopt;
-  }
+  if (queue_ && queue_->charged_bytes() > rejoin_bytes_max) return std::nullopt;
   control::Join join = join_;
-  if (log_end_ != 0 && has_windows) {
+  if (terms_.limits) {
+    const std::optional<control::SharedLimits> limits = terms_.limits();
+    if (!limits) {
+      set_timer(retry_pause, &RemoteSubscription::subscribe);
+      return std::nullopt;
+    }
+    *join.mutable_shared_limits() = *limits;
+  }
+  if (log_end_ != 0) {
     join.set_until_end(false);
     join.set_until_kind(static_cast<std::uint32_t>(ReplayStart::Kind::position));
     join.set_until_value(log_end_);
@@ -105,11 +108,11 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
   if (queue_ && options_.cursor)
     queue_->skip_to(
         {}, mark() ? mark() : wire::CursorMark{wire::CursorMark::begins, 0, net::wall_now()});
+  if (queue_ && terms_.rejoined) terms_.rejoined(mode_of(answer.joined().mode()));
   if (queue_) return;
   if (options_.until_end && !options_.until)
     uplink_.connection().start(
-        control::group_request(&control::Request::mutable_history, {join_.name(), join_.creator()},
-                               options_.token),
+        verb_request("history", {join_.name(), join_.creator()}, options_.token),
         weakly(&RemoteSubscription::on_history));
   abandoned_->group = join_.name();
   const auto abandoned = [&publisher = context_.publisher, host = context_.host, member = options_,
@@ -117,7 +120,7 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
     for (const FeedQueue::Delivery& run : jobs) left->count += run.count;
     host->post_always([&publisher, member, jobs, left] {
       for (const FeedQueue::Delivery& run : jobs) left->count -= run.count;
-      pass_on(publisher, member, jobs, left->own);
+      client::pass_on(publisher, member, left->tally, jobs, left->own);
     });
   };
   queue_ = std::make_shared<FeedQueue>(
@@ -126,7 +129,8 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
                        posting(&RemoteSubscription::drain), abandoned});
   queue_->first_mark = mark();
   queue_->set_mode(mode_of(answer.joined().mode()));
-  queue_->set_has_subjects(answer.joined().pattern() && !options_.pattern);
+  queue_->set_has_subjects(answer.joined().named() && !options_.pattern);
+  if (terms_.jobs) queue_->set_confirmation(FeedQueue::Confirmation::in_order);
   queue_->set_new_consumer_at(answer.joined().new_consumer_at());
   queue_->set_position({answer.position().epoch(), answer.position().sequence()});
   queue_->on_end(
@@ -135,17 +139,19 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
 }
 
 // A token may lack the right to ask. The end at the time of each Join then applies.
-void RemoteSubscription::on_history(const control::AnswerEnvelope& answer, bool /*more*/) {
-  log_end_ = answer.header.history().last();
+void RemoteSubscription::on_history(const control::AnswerEnvelope& answer, bool more) {
+  if (more || answer.header.has_failure()) return;
+  if (const auto history = read_result({&answer, 1}, history_in)) log_end_ = history->last;
 }
 
-bool RemoteSubscription::retries(const control::Failure& failure) const {
-  return is(failure, errc::shutting_down) ||
-         (queue_ && is_temporary(Failure(failure.text(), failure.error())));
+bool RemoteSubscription::retries(const control::Failure& failure) {
+  const bool retries = is(failure, errc::shutting_down) ||
+                       (queue_ && is_temporary(Failure(failure.text(), failure.error())));
+  if (retries && terms_.retrying) terms_.retrying(error_of(failure));
+  return retries;
 }
 
 void RemoteSubscription::on_interrupted() {
-  set_overfull(false);
   if (replies_) replies_->end_all();
   work_.disconnected();
   restore_jobs();
@@ -156,8 +162,8 @@ void RemoteSubscription::on_interrupted() {
 
 void RemoteSubscription::on_answer(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
-  work_.note(header);
-  if (header.has_failure()) return end(error_of(header.failure()));
+  if (work_.note(header) != 0 && terms_.jobs) terms_.jobs->has_had_jobs = true;
+  if (header.has_failure()) return on_failure(error_of(header.failure()));
   if (header.has_joined()) {
     on_joined(header);
   } else if (!queue_ || is_joining()) {
@@ -167,13 +173,21 @@ void RemoteSubscription::on_answer(const control::AnswerEnvelope& answer) {
   } else if (header.has_done()) {
     end({}, {header.position().epoch(), header.position().sequence()});
   } else if (header.recall()) {
-    hand_back_waiting();
+    on_recall();
   } else if (header.has_handed_back()) {
-    restore_jobs();
-    end_if_due();
+    on_handed_back();
   } else {
     on_notice(header);
   }
+}
+
+// The daemon counts the jobs of a deleted group that remain unconfirmed. A subscriber that confirms
+// in order therefore keeps reporting until it has done them.
+void RemoteSubscription::on_failure(error_code error) {
+  if (!work_.deleted || !terms_.jobs || ending_) return end(error);
+  ending_ = errc::no_such_group;
+  queue_->detach(error);
+  if (terms_.ended) terms_.ended();
 }
 
 void RemoteSubscription::on_messages(const control::AnswerEnvelope& answer) {
@@ -190,20 +204,21 @@ void RemoteSubscription::on_messages(const control::AnswerEnvelope& answer) {
   else
     queue_->push(std::move(run), count,
                  header.position().epoch() == 0 ? header.position().sequence() : 0, mark());
-  if (!uplink_.version().library_options() && queue_->charged_bytes() > join_.window())
-    set_overfull(true);
 }
 
 void RemoteSubscription::on_notice(const control::Answer& answer) {
   const StreamPosition position{answer.position().epoch(), answer.position().sequence()};
   if (answer.has_lost()) {
-    const control::Lost& lost = answer.lost();
-    if (!lost.on_the_way()) queue_->count_lost(lost.count());
-    queue_->push(Lost{lost.count(), lost.on_the_way(), control::cause_of(lost.cause())}, position,
-                 mark());
+    const Lost lost{answer.lost().count(), answer.lost().on_the_way(),
+                    control::cause_of(answer.lost().cause())};
+    if (!lost.on_the_way) queue_->count_lost(lost.count);
+    if (lost.cause == LossCause::restored) log_end_ = 0;  // that position is another message's now
+    if (terms_.takes_loss && terms_.takes_loss(lost)) return;
+    queue_->push(lost, position, mark());
   } else if (answer.has_gap()) {
     const Gap gap{answer.gap().epoch(), answer.gap().first(), answer.gap().last(),
                   control::cause_of(answer.gap().cause())};
+    if (terms_.takes_loss && terms_.takes_loss(gap)) return;
     gap.cause == LossCause::slow_subscriber ? queue_->miss(gap) : queue_->push(gap);
   } else if (answer.has_presence()) {
     queue_->push(value_of(answer.presence()));
@@ -234,22 +249,26 @@ void RemoteSubscription::report() {
   FeedQueue::Progress taken = queue_->take_progress();
   unfinished_ = std::move(taken.unfinished);
   work_.started = taken.jobs_started;
-  const std::uint64_t finished = taken.jobs_done - std::min(taken.jobs_done, work_.done);
-  work_.done += finished;
+  // The daemon counts only the jobs that it has sent itself.
+  const std::uint64_t counted = std::max(work_.done, work_.earlier);
+  const std::uint64_t finished = taken.jobs_done - std::min(taken.jobs_done, counted);
+  work_.done = std::max(work_.done, taken.jobs_done);
+  if (work_.state == Work::recalled && work_.done == work_.started && !ending_)
+    uplink_.timers().after({}, weakly(&RemoteSubscription::answer_recall));
+  if (ending_ == errc::no_such_group && work_.done == work_.received)
+    return end(errc::no_such_group);
   if (request_.is(State::waiting) && !ending_) set_timer({}, &RemoteSubscription::subscribe);
   if (!request_.is(State::joined) || (finished == 0 && taken.freed_bytes == 0)) return;
   control::Progress progress;
-  progress.set_bytes(taken.freed_bytes);
   progress.set_anycasts(static_cast<std::uint32_t>(finished));
   control::WorkDone& work = *progress.add_work();
   const auto running = std::distance(unfinished_.upper_bound(work_.earlier), unfinished_.end());
-  const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
+  const std::uint64_t last = confirms_singly() ? work_.started : work_.done;
   if (work_.state == Work::open && last > work_.earlier)
     work.set_finished(last - work_.earlier - static_cast<std::uint64_t>(running));
   work.set_join(request_.id());
   work.set_credit(taken.freed_bytes);
   uplink_.report(std::move(progress));
-  if (queue_->charged_bytes() <= join_.window()) set_overfull(false);
   confirm_after_publishes();
 }
 
@@ -260,7 +279,7 @@ void RemoteSubscription::confirm_after_publishes() {
   confirming_ = true;
   confirmed_ = work_.done;
   control::WorkDone work;
-  confirm_finished(work);
+  confirm_up_to(confirms_singly() ? work_.started : work_.done, work);
   const auto send =
       std::bind_front(weakly(&RemoteSubscription::send_confirmation), work, work_.earlier);
   // The results may still be in the mailbox.
@@ -286,38 +305,53 @@ void RemoteSubscription::send_confirmation(const control::WorkDone& work, std::u
   confirm_after_publishes();
 }
 
-void RemoteSubscription::confirm_finished(control::WorkDone& work) const {
-  const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
-  work.set_count(last - std::min(last, work_.earlier));
-  const int listed_max = uplink_.version().library_options() ? unfinished_listed_max : 0;
+void RemoteSubscription::confirm_up_to(std::uint64_t count, control::WorkDone& work) const {
+  work.set_count(count - std::min(count, work_.earlier));
   for (const std::uint64_t number : unfinished_) {
     if (number <= work_.earlier) continue;
-    if (work.unfinished_size() == listed_max) return work.set_count(number - 1 - work_.earlier);
+    if (work.unfinished_size() == unfinished_listed_max)
+      return work.set_count(number - 1 - work_.earlier);
     work.add_unfinished(number - work_.earlier);
   }
 }
 
-void RemoteSubscription::set_overfull(bool overfull) {
-  if (std::exchange(overfull_, overfull) == overfull) return;
-  overfull ? ++context_.overfull : --context_.overfull;
-  overfull ? set_timer(overfull_time_max, &RemoteSubscription::suspend)
-           : uplink_.timers().cancel(timer_);
-  uplink_.connection().set_reading(context_.overfull == 0);
-}
-
-// It resumes as after an outage, once it has been read.
-void RemoteSubscription::suspend() {
-  if (work_.state == Work::open) hand_back(work_.received, false);
-  request_.interrupt();
+bool RemoteSubscription::confirms_singly() const {
+  return queue_->confirmation() == FeedQueue::Confirmation::singly;
 }
 
 // --- Ending ---
 
-void RemoteSubscription::hand_back_waiting() {
-  if (work_.state != Work::open && work_.state != Work::recalled) return;
+// A subscriber that is stopped together with its daemon may still have to give up its running job.
+// The daemon takes only one hand-back, so that waits for the job's end.
+void RemoteSubscription::on_recall() {
+  if (work_.state != Work::recalled || terms_.recall_delay_max == Duration())
+    return hand_back_waiting();
   set_aside_ = queue_->take_jobs();
   report();
+  set_aside_from_ = work_.started;
+  set_timer(terms_.recall_delay_max, &RemoteSubscription::answer_recall);
+}
+
+void RemoteSubscription::answer_recall() {
+  if (work_.state != Work::recalled) return;
+  const bool is_aborting = terms_.is_aborting && terms_.is_aborting();
+  hand_back(is_aborting ? work_.done : work_.started, !is_aborting);
+}
+
+void RemoteSubscription::hand_back_waiting() {
+  if (work_.state != Work::open && work_.state != Work::recalled) return;
+  std::ranges::move(queue_->take_jobs(), std::back_inserter(set_aside_));
+  report();
   hand_back(work_.started, true);
+}
+
+void RemoteSubscription::on_handed_back() {
+  if (terms_.jobs) {
+    terms_.jobs->passed_on += std::exchange(work_.passed_on, 0);
+    terms_.jobs->lost += std::exchange(work_.discarded, 0);
+  }
+  restore_jobs();
+  end_if_due();
 }
 
 // Queues the jobs again that were set aside, apart from those that the daemon has taken back.
@@ -328,10 +362,10 @@ void RemoteSubscription::restore_jobs() {
   std::erase_if(jobs, [&](const auto& run) {
     return std::exchange(number, number + run.count) >= work_.received;
   });
-  if (ending_ == errc::not_joined) return pass_on(context_.publisher, options_, jobs, UINT64_MAX);
+  if (ending_ == errc::not_joined) return pass_on(jobs);
   for (FeedQueue::Delivery& run : jobs)
     queue_->push(std::get<Message>(std::move(run.event)), run.count);
-  if (work_.discarded != 0)
+  if (work_.discarded != 0 && !terms_.jobs)
     queue_->push(Lost{std::exchange(work_.discarded, 0), true, LossCause::not_subscribed});
 }
 
@@ -345,30 +379,50 @@ void RemoteSubscription::drain() {
 void RemoteSubscription::leave(bool by_exception) {
   ending_ = errc::not_joined;
   report();
+  // A program that is failing may never send the results of its finished jobs.
+  const bool has_unsent_results = !context_.publisher.is_settled();
+  pass_on(take_unreturnable());
+  if (work_.state != Work::open && work_.state != Work::recalled) return end_if_due();
+
+  control::Progress progress = work_.hand_back(work_.started, false);
+  control::WorkDone& work = *progress.mutable_work(0);
+  const bool is_held = !queue_->may_confirm();
+  const bool returns_started = by_exception || is_held || !unfinished_.empty();
+  if (is_held || (returns_started && has_unsent_results))
+    work.clear_count();
+  else if (returns_started)
+    confirm_up_to(queue_->confirmation() == FeedQueue::Confirmation::by_receiving ? work_.done
+                                                                                  : work_.started,
+                  work);
+  work.set_wants_outcome(terms_.jobs != nullptr);
+  uplink_.report(std::move(progress));
+  set_aside_from_ = set_aside_.empty() ? work_.received : work_.started;
+  abandoned_->own = work_.claimed - work_.started;
+  const bool wants_outcome = terms_.jobs && (work_.shares || work_.received != work_.earlier);
+  // Without jobs, no outcome matters, and later operations find the membership gone.
+  if (!wants_outcome && !returns_started && work_.claimed == work_.received && replies_->empty())
+    return end(errc::not_joined);
+  end_if_due();
+}
+
+// Notes the jobs that the subscriber has abandoned as unfinished. Returns those that no daemon has
+// a copy of or has passed on.
+RemoteSubscription::Jobs RemoteSubscription::take_unreturnable() {
+  const bool has_copies = work_.state == Work::open || work_.state == Work::recalled;
+  const bool has_returned = work_.state == Work::asked || work_.state == Work::returned;
   Jobs only_here;
   unfinished_.clear();
   for (auto& [number, job] : queue_->take_abandoned()) {
     unfinished_.insert(number);
-    if (work_.state != Work::open || number <= work_.earlier) only_here.push_back({std::move(job)});
+    if ((has_copies && number > work_.earlier) || (has_returned && number > work_.claimed))
+      continue;
+    only_here.push_back({std::move(job)});
   }
-  pass_on(context_.publisher, options_, only_here, UINT64_MAX);
-  if (work_.state == Work::open) {
-    control::Progress progress = work_.hand_back(work_.started, false);
-    const bool is_held = !queue_->may_confirm();
-    const bool returns_started = by_exception || is_held || !unfinished_.empty();
-    // A program that is failing may never send the results of its finished jobs.
-    if (is_held || (returns_started && !context_.publisher.is_settled()))
-      progress.mutable_work(0)->clear_count();
-    else if (returns_started)
-      confirm_finished(*progress.mutable_work(0));
-    uplink_.report(std::move(progress));
-    set_aside_from_ = work_.received;
-    abandoned_->own = work_.claimed - work_.started;
-    // Without jobs, no outcome matters, and later operations find the membership gone.
-    if (!returns_started && work_.claimed == work_.received && replies_->empty())
-      return end(errc::not_joined);
-  }
-  end_if_due();
+  return only_here;
+}
+
+void RemoteSubscription::pass_on(const Jobs& jobs) const {
+  client::pass_on(context_.publisher, options_, terms_.jobs, jobs, UINT64_MAX);
 }
 
 void RemoteSubscription::stop() {
@@ -379,7 +433,7 @@ void RemoteSubscription::stop() {
 }
 
 void RemoteSubscription::hand_back(std::uint64_t count, bool may_keep) {
-  set_aside_from_ = set_aside_.empty() ? work_.received : count;
+  set_aside_from_ = set_aside_.empty() ? work_.received : work_.started;
   uplink_.report(work_.hand_back(count, may_keep));
 }
 
@@ -393,11 +447,10 @@ void RemoteSubscription::end_if_due() {
 void RemoteSubscription::end(error_code reason, const StreamPosition& reached) {
   const auto self = shared_from_this();
   if (context_.all.erase(self) == 0) return;
-  set_overfull(false);
   uplink_.timers().cancel(timer_);
   if (work_.deleted) {
     control::Progress progress;
-    work_.done = work_.received;
+    work_.done = terms_.jobs ? queue_->take_progress().jobs_done : work_.received;
     work_.confirm(progress);
     uplink_.report(std::move(progress));
   }
@@ -408,10 +461,9 @@ void RemoteSubscription::end(error_code reason, const StreamPosition& reached) {
   if (reason == errc::shutting_down && work_.state == Work::open)
     abandoned_->own = work_.earlier - std::min(work_.earlier, queue_->take_progress().jobs_started);
   restore_jobs();
-  if (work_.discarded != 0)
-    log::warn("{}: {} jobs were lost, because no other worker could take over", join_.name(),
-              work_.discarded);
+  note_lost_jobs(terms_.jobs.get(), join_.name(), work_.discarded);
   queue_->detach(reason, reached);
+  if (terms_.ended) terms_.ended();
 }
 
 }  // namespace canopy::client

@@ -23,13 +23,12 @@ struct SubscriptionContext {
   std::shared_ptr<const peer::HostHandle> host;
   boost::asio::any_io_executor executor;
   std::set<std::shared_ptr<RemoteSubscription>> all = {};  // each removes itself
-  std::size_t overfull = 0;  // they keep the connection from being read
 };
 
 class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscription> {
  public:
   RemoteSubscription(SubscriptionContext& context, const GroupName& group, JoinOptions options,
-                     std::shared_ptr<Promise<Subscription>> joined);
+                     SubscriberTerms terms, std::shared_ptr<Promise<Subscription>> joined);
 
   void start();
   // Joins, if it has not and can.
@@ -59,11 +58,12 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   void set_timer(Duration time, void (RemoteSubscription::*member)());
 
   std::optional<control::Join> next_request();
-  bool retries(const control::Failure& failure) const;
+  bool retries(const control::Failure& failure);
   void on_interrupted();
   void on_answer(const control::AnswerEnvelope& answer);
   void on_joined(const control::Answer& answer);
   void on_history(const control::AnswerEnvelope& answer, bool more);
+  void on_failure(error_code error);
   void on_messages(const control::AnswerEnvelope& answer);
   void on_notice(const control::Answer& answer);
   void time_out();
@@ -72,22 +72,28 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   void report();
   void confirm_after_publishes();
   void send_confirmation(const control::WorkDone& work, std::uint64_t earlier);
-  void confirm_finished(control::WorkDone& work) const;
-  void set_overfull(bool overfull);
-  void suspend();
+  // Confirms the first `count` jobs, apart from the unfinished ones.
+  void confirm_up_to(std::uint64_t count, control::WorkDone& work) const;
+  bool confirms_singly() const;
 
   void drain();
   void leave(bool by_exception);
+  Jobs take_unreturnable();
+  void pass_on(const Jobs& jobs) const;
   // All jobs but the first `count`.
   void hand_back(std::uint64_t count, bool may_keep);
+  void on_recall();
+  void answer_recall();
   void hand_back_waiting();
+  void on_handed_back();
   void restore_jobs();
   void end_if_due();
 
   SubscriptionContext& context_;
   Uplink& uplink_;
   const JoinOptions options_;
-  const control::Join join_;
+  const SubscriberTerms terms_;
+  control::Join join_;
   std::shared_ptr<Promise<Subscription>> joined_;  // until there is a queue
   std::shared_ptr<FeedQueue> queue_;
   ResumingJoin request_;
@@ -100,10 +106,9 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   std::shared_ptr<OwedReplies> replies_;
   std::optional<errc> ending_;  // it takes nothing new, and will end for this reason
   // What the subscriber has left behind, until the node's thread passes it on.
-  const std::shared_ptr<AbandonedJobs> abandoned_ = std::make_shared<AbandonedJobs>();
+  const std::shared_ptr<AbandonedJobs> abandoned_ = std::make_shared<AbandonedJobs>(terms_.jobs);
   std::uint64_t confirmed_ = 0;  // work_.done as of the latest confirmation
   bool confirming_ = false;      // which waits for earlier publishes
-  bool overfull_ = false;
 };
 
 }  // namespace canopy::client

@@ -5,14 +5,13 @@
 #include <canopy/error.hpp>
 
 #include "overlay/wire/named_batch.hpp"
-#include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/proto_frame.hpp"
+#include "overlay/wire/protocol_version.hpp"
 
 namespace canopy::control {
 namespace {
 
 bool is_id(const std::string& bytes) { return bytes.size() == Id::byte_count; }
-bool is_key(const std::string& bytes) { return bytes.size() == PublicKey().size(); }
 bool is_mode(std::uint32_t mode) {
   return mode <= static_cast<std::uint32_t>(wire::GroupMode::durable);
 }
@@ -37,26 +36,10 @@ bool has_named_contents(const Buffer& body, std::uint32_t count) {
 bool is_valid(const MessageId& id) { return is_id(id.publisher()); }
 bool is_valid(const Peer& peer) { return is_id(peer.id()); }
 bool is_valid(const MemberName& member) { return is_id(member.id()); }
-bool is_valid(const TreeNode& node) { return is_valid(node.peer()); }
-
-bool is_valid(const Group& group) {
-  return is_id(group.id()) && is_mode(group.mode()) &&
-         (!group.has_parent() || is_valid(group.parent()));
-}
 
 template <class List>
 bool all_valid(const List& list) {
   return std::all_of(list.begin(), list.end(), [](const auto& item) { return is_valid(item); });
-}
-
-bool is_valid(const Grant& grant) {
-  return grant.peers_size() + grant.keys_size() <= static_cast<int>(wire::grants_max) &&
-         std::all_of(grant.peers().begin(), grant.peers().end(), is_id) &&
-         std::all_of(grant.keys().begin(), grant.keys().end(), is_key);
-}
-
-bool is_valid(const AccessRights& rights) {
-  return is_valid(rights.publish()) && is_valid(rights.join()) && is_valid(rights.manage());
 }
 
 bool is_valid(const Published& published) {
@@ -71,15 +54,11 @@ bool is_valid_batch(const Publish& in, const Buffer& body) {
 
 bool is_valid(const Request& in, const Buffer& body) {
   switch (in.what_case()) {
-    case Request::kRoute: return is_id(in.route());
-    case Request::kCreate: return is_mode(in.create().mode()) && is_valid(in.create().access());
     case Request::kJoin: {
       constexpr std::uint32_t last_start_kind = 3;  // The highest value of ReplayStart::Kind.
       return std::max(in.join().from_kind(), in.join().until_kind()) <= last_start_kind;
     }
-    case Request::kSetAccess: return is_valid(in.set_access().access());
     case Request::kPublish:
-    case Request::kAnycast:
     case Request::kAsk: return has_contents(body, 1);
     case Request::kReply: return is_valid(in.reply().request()) && has_contents(body, 1);
     case Request::kPublishBatch: return is_valid_batch(in.publish_batch(), body);
@@ -89,18 +68,8 @@ bool is_valid(const Request& in, const Buffer& body) {
 
 bool is_valid(const Answer& in, const Buffer& body) {
   switch (in.what_case()) {
-    case Answer::kDone: return is_mode(in.done().mode());
-    case Answer::kAccess:
-      return is_id(in.access().group_id()) && is_mode(in.access().mode()) &&
-             is_valid(in.access().access());
-    case Answer::kStatus: return is_valid(in.status().self()) && all_valid(in.status().leaves());
-    case Answer::kRing: return all_valid(in.ring().peers());
-    case Answer::kRoute:
-      return is_id(in.route().key()) && is_valid(in.route().self()) && all_valid(in.route().hops());
-    case Answer::kTree:
-      return is_id(in.tree().group_id()) && is_mode(in.tree().mode()) &&
-             in.tree().stripes() <= wire::stripes_max && all_valid(in.tree().nodes());
-    case Answer::kGroups: return all_valid(in.groups().groups());
+    case Answer::kGreeting:
+      return in.greeting().protocol() != wire::protocol_version || is_valid(in.greeting().self());
     case Answer::kPublished: return is_valid(in.published());
     case Answer::kBatchOutcome: return is_valid(in.batch_outcome().published());
     case Answer::kJoined: return is_id(in.joined().group_id()) && is_mode(in.joined().mode());
@@ -110,7 +79,6 @@ bool is_valid(const Answer& in, const Buffer& body) {
       return is_valid(batch.id()) && (batch.named() ? has_named_contents(body, batch.count())
                                                     : has_contents(body, batch.count()));
     }
-    case Answer::kTaken: return is_valid(in.taken().id()) && is_valid(in.taken().member());
     case Answer::kReplied:
       return is_valid(in.replied().id()) && has_contents(body, 1) &&
              (!in.replied().has_peer() || is_valid(in.replied().peer()));

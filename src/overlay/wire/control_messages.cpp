@@ -35,27 +35,12 @@ MessageId to_proto(const wire::MessageId& id) {
   return out;
 }
 
-Grant to_proto(const wire::Grant& grant) {
-  Grant out;
-  out.set_listed(!grant.everybody);
-  for (const Id& peer : grant.peers) out.add_peers(to_proto(peer));
-  for (const PublicKey& key : grant.keys) out.add_keys(key.data(), key.size());
-  return out;
-}
-
 Id id_of(const std::string& bytes) { return Id::from_bytes(array_of<Id::Bytes>(bytes)); }
 
 wire::GroupName from_proto(const GroupName& group) { return {group.name(), group.creator()}; }
 
 wire::MessageId from_proto(const MessageId& id) {
   return {id_of(id.publisher()), id.incarnation(), id.sequence()};
-}
-
-wire::Grant from_proto(const Grant& grant) {
-  wire::Grant out{!grant.listed(), {}, {}};
-  for (const std::string& peer : grant.peers()) out.peers.push_back(id_of(peer));
-  for (const std::string& key : grant.keys()) out.keys.push_back(array_of<PublicKey>(key));
-  return out;
 }
 
 wire::GroupMode mode_of(std::uint32_t mode) {

@@ -18,10 +18,8 @@
 
 namespace canopy::control {
 
-// List entries in one part of an answer: with the longest names and all the
-// addresses that a peer may have, they fit a frame's header.
-inline constexpr std::size_t page_size = 64;
-inline constexpr std::size_t bridge_page_size = 32;
+// The highest `limit` of the verb `groups`.
+inline constexpr std::size_t listed_groups_max = 1'000'000;
 
 // Of a call to a queue, which is one frame, and of one part of its answer.
 inline constexpr std::size_t queue_call_bytes_max =
@@ -52,27 +50,17 @@ struct AnswerField;
     }                                                                      \
     static auto select(Answer& answer) { return answer.mutable_##name(); } \
   }
-CANOPY_ANSWER_FIELD(Done, done);
+CANOPY_ANSWER_FIELD(Nothing, done);
 CANOPY_ANSWER_FIELD(Failure, failure);
-CANOPY_ANSWER_FIELD(Version, version);
-CANOPY_ANSWER_FIELD(Status, status);
-CANOPY_ANSWER_FIELD(Ring, ring);
-CANOPY_ANSWER_FIELD(Diagnosis, diagnosis);
-CANOPY_ANSWER_FIELD(Route, route);
-CANOPY_ANSWER_FIELD(Tree, tree);
-CANOPY_ANSWER_FIELD(Groups, groups);
+CANOPY_ANSWER_FIELD(Greeting, greeting);
 CANOPY_ANSWER_FIELD(Published, published);
 CANOPY_ANSWER_FIELD(Joined, joined);
 CANOPY_ANSWER_FIELD(Message, message);
 CANOPY_ANSWER_FIELD(Gap, gap);
 CANOPY_ANSWER_FIELD(Lost, lost);
 CANOPY_ANSWER_FIELD(QueueAnswer, queue_answer);
-CANOPY_ANSWER_FIELD(Bridges, bridges);
 CANOPY_ANSWER_FIELD(BackupChunk, backup_chunk);
-CANOPY_ANSWER_FIELD(Access, access);
-CANOPY_ANSWER_FIELD(MemberCount, members);
 CANOPY_ANSWER_FIELD(Presence, presence);
-CANOPY_ANSWER_FIELD(Taken, taken);
 CANOPY_ANSWER_FIELD(Replied, replied);
 CANOPY_ANSWER_FIELD(RequestEnded, request_ended);
 CANOPY_ANSWER_FIELD(BatchOutcome, batch_outcome);
@@ -95,7 +83,6 @@ AnswerEnvelope make_answer(T value, Buffer body = {}) {
 std::string to_proto(const Id& id);
 GroupName to_proto(const wire::GroupName& group);
 MessageId to_proto(const wire::MessageId& id);
-Grant to_proto(const wire::Grant& grant);
 void set_mark(Answer& answer, const wire::CursorMark& mark);
 wire::CursorMark mark_of(const Answer& answer);
 
@@ -103,7 +90,6 @@ wire::CursorMark mark_of(const Answer& answer);
 Id id_of(const std::string& bytes);
 wire::GroupName from_proto(const GroupName& group);
 wire::MessageId from_proto(const MessageId& id);
-wire::Grant from_proto(const Grant& grant);
 wire::GroupMode mode_of(std::uint32_t mode);
 LossCause cause_of(std::uint32_t cause);  // `unknown` for a cause of a later version
 

@@ -1,5 +1,5 @@
 // Builds control requests. A `field` selects the verb, as in
-// `request(&Request::mutable_status)`; callers set further options on the result's header.
+// `request(&Request::mutable_shutdown)`; callers set further options on the result's header.
 #pragma once
 
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "overlay/wire/control_messages.hpp"
+#include "overlay/wire/protocol_version.hpp"
 
 namespace canopy::control {
 
@@ -19,9 +20,14 @@ RequestEnvelope request(T* (Request::*field)(), T value = {}, Buffer body = {}) 
   return out;
 }
 
-// For the verbs that take a group and a token.
-template <class T>
+inline RequestEnvelope hello() {
+  Hello hello;
+  hello.set_protocol(wire::protocol_version);
+  return request(&Request::mutable_hello, hello);
+}
+
 // Builds a request for a verb that takes a group and a token.
+template <class T>
 RequestEnvelope group_request(T* (Request::*field)(), const wire::GroupName& group,
                               const std::string& token = {}, Buffer body = {}) {
   T value;

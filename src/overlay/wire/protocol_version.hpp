@@ -5,6 +5,7 @@
 // at a time. Raise it only for a change that a running program would misunderstand.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,8 +17,8 @@ namespace canopy::wire {
 inline constexpr std::uint16_t protocol_version = 2;
 
 struct VersionedParty {
-  std::string_view name;  // such as "host1" or "the client"
-  std::uint32_t version = 0;
+  std::string_view name;      // such as "host1" or "the client"
+  std::uint32_t version = 0;  // 0 if it has sent none, which means version 1
 };
 
 // Says which of two parties with different versions to upgrade. Both sides show the same text.
@@ -25,7 +26,7 @@ inline std::string version_mismatch(VersionedParty one, VersionedParty other) {
   const VersionedParty& lower = one.version < other.version ? one : other;
   const VersionedParty& higher = one.version < other.version ? other : one;
   return fmt::format("{} uses protocol version {}, but {} uses version {}: upgrade {}", lower.name,
-                     lower.version, higher.name, higher.version, lower.name);
+                     std::max(lower.version, 1U), higher.name, higher.version, lower.name);
 }
 
 }  // namespace canopy::wire

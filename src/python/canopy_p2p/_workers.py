@@ -174,7 +174,7 @@ class RunningJobs:
             self._hold(False)
         done = []
         for worker in list(self.running):
-            # Released programs, which are peers, expect any ordinary end to finish all jobs.
+            # On a peer, any ordinary end finishes all jobs.
             is_done = is_clean and (worker in closers or not self._is_client)
             if is_done and worker not in self.looping and not worker.has_failed():
                 self.add_results(worker.task() or calling_task())

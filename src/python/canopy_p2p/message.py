@@ -120,7 +120,7 @@ class Message:
 
     def decline(self) -> None:
         """Lets another member answer a request. So does dropping the message without a reply."""
-        if self._job and not self.is_request:  # released programs expect no error
+        if self._job and not self.is_request:
             log.warning("%s: decline() does not return a job: use Subscription.retry()", self.group)
         self._request = None
 

@@ -58,7 +58,7 @@ def _closing(handle: Handle, log_as: str = "") -> Iterator[None]:
 @atexit.register
 def _close_all() -> None:
     for handle in list(_open_nodes):
-        # sys.exit() may have interrupted a job, but released programs expect a peer to finish it.
+        # sys.exit() may have interrupted a job, which a peer counts as finished.
         if not handle.is_client and not hasattr(sys, "last_value"):
             leave_before_close(handle, None).run()
         with _closing(handle, "at exit"):

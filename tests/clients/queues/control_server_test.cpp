@@ -22,6 +22,7 @@
 #include "overlay/wire/control_codec.hpp"
 #include "support/control_requests.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/verb_requests.hpp"
 
 namespace canopy::node {
 namespace {
@@ -159,10 +160,27 @@ class ControlServerTest : public testing::Test {
     return failure ? failure->error() : 0;
   }
 
-  std::unique_ptr<TestClient> connect() {
+  std::unique_ptr<TestClient> connect_silently() {
     auto client = std::make_unique<TestClient>(io, server->path());
     run_until([&] { return client->connected() || client->closed; });
     return client;
+  }
+
+  // The daemon has greeted the client, and counted that as a request.
+  std::unique_ptr<TestClient> connect() {
+    auto client = connect_silently();
+    EXPECT_TRUE(ask<control::Greeting>(*client, 1, control::hello()));
+    client->answers.clear();
+    return client;
+  }
+
+  boost::json::value result_of(TestClient& client, std::uint64_t id,
+                               control::RequestEnvelope request) {
+    client.answers.clear();
+    client.send(id, std::move(request));
+    run_until([&] { return is_answered(client, id); });
+    EXPECT_EQ(failure_of(client, id), 0U);
+    return client::json_in(client.answers);
   }
 
   void run_until(const std::function<bool()>& condition) {
@@ -213,31 +231,82 @@ class ControlServerTest : public testing::Test {
 TEST_F(ControlServerTest, answers_every_question_about_the_node) {
   serve();
   auto client = connect();
-  const auto* version =
-      ask<control::Version>(*client, 1, control::request(&control::Request::mutable_version));
-  ASSERT_TRUE(version);
-  EXPECT_EQ(version->version(), CANOPY_VERSION);
-  const auto* status =
-      ask<control::Status>(*client, 2, control::request(&control::Request::mutable_status));
-  ASSERT_TRUE(status);
-  EXPECT_EQ(status->self().name(), "alpha");
-  EXPECT_EQ(control::id_of(status->self().id()), Id::hash_of("alpha"));
-  EXPECT_EQ(status->state(), "active");
-  const auto* ring =
-      ask<control::Ring>(*client, 3, control::request(&control::Request::mutable_ring));
-  ASSERT_TRUE(ring);
-  EXPECT_EQ(ring->peers().size(), 1);
-  EXPECT_TRUE(ring->complete());
-  const auto* route = ask<control::Route>(
-      *client, 4,
-      control::request(&control::Request::mutable_route, control::to_proto(Id::hash_of("x"))));
-  ASSERT_TRUE(route);
-  EXPECT_TRUE(route->hops().empty());
-  ASSERT_TRUE(ask<control::Done>(*client, 5, control::create_request({"prices", ""})));
-  ASSERT_TRUE(ask<control::Tree>(
-      *client, 6, control::group_request(&control::Request::mutable_tree, {"prices", ""})));
-  ASSERT_TRUE(
-      ask<control::Groups>(*client, 7, control::request(&control::Request::mutable_groups)));
+  const auto* greeting = ask<control::Greeting>(*client, 1, control::hello());
+  ASSERT_TRUE(greeting);
+  EXPECT_EQ(greeting->protocol(), wire::protocol_version);
+  EXPECT_EQ(greeting->self().name(), "alpha");
+  EXPECT_EQ(control::id_of(greeting->self().id()), Id::hash_of("alpha"));
+  EXPECT_EQ(greeting->cluster(), "canopy");
+  EXPECT_EQ(static_cast<NodeState>(greeting->state()), NodeState::active);
+  EXPECT_EQ(greeting->payload_bytes_max(), wire::default_max_payload);
+  const auto details =
+      result_of(*client, 2, control::call_request("status", {}, {{"details", true}}));
+  EXPECT_TRUE(details.at("version") == CANOPY_VERSION);
+  const NodeStatus status = client::status_in(details);
+  EXPECT_EQ(status.self.name, "alpha");
+  EXPECT_EQ(status.self.id, Key::of("alpha"));
+  EXPECT_EQ(status.state, NodeState::active);
+  const Ring ring = client::ring_in(result_of(*client, 3, control::call_request("ring")));
+  EXPECT_EQ(ring.peers, std::vector{status.self});
+  EXPECT_TRUE(ring.complete);
+  const Route route = client::route_in(
+      result_of(*client, 4, control::call_request("route", {}, {{"key", Key::of("x").to_hex()}})));
+  EXPECT_EQ(route.key, Key::of("x"));
+  EXPECT_TRUE(route.hops.empty());
+  EXPECT_FALSE(
+      result_of(*client, 5, control::create_request({"prices", ""})).at("existed").as_bool());
+  const Tree tree = client::tree_in(
+      "canopy", result_of(*client, 6, control::call_request("tree", {"prices", ""})));
+  EXPECT_EQ(tree.nodes.at(0).peer, status.self);
+  const auto groups =
+      client::groups_in("canopy", result_of(*client, 7, control::call_request("groups")));
+  EXPECT_EQ(std::ranges::count(groups, tree.group_id, &GroupInfo::id), 1);
+}
+
+struct ForeignOpening {
+  const char* name;
+  std::optional<std::uint32_t> version;  // of its Hello, if it has one
+  const char* refusal;
+};
+
+class ForeignClientTest : public ControlServerTest,
+                          public testing::WithParamInterface<ForeignOpening> {};
+
+constexpr const char* upgrade_the_client =
+    "the client uses protocol version 1, but the daemon alpha uses version 2: upgrade the client";
+constexpr const char* upgrade_the_daemon =
+    "the daemon alpha uses protocol version 2, but the client uses version 3: upgrade the daemon "
+    "alpha";
+
+void PrintTo(const ForeignOpening& opening, std::ostream* out) { *out << opening.name; }
+
+INSTANTIATE_TEST_SUITE_P(Versions, ForeignClientTest,
+                         testing::Values(ForeignOpening{"no_hello", {}, upgrade_the_client},
+                                         ForeignOpening{"no_version", 0, upgrade_the_client},
+                                         ForeignOpening{"lower", 1, upgrade_the_client},
+                                         ForeignOpening{"higher", 3, upgrade_the_daemon}),
+                         testing::PrintToStringParamName());
+
+TEST_P(ForeignClientTest, is_refused_at_once_and_both_sides_learn_which_to_upgrade) {
+  serve();
+  auto client = connect_silently();
+  if (GetParam().version) {
+    auto hello = control::hello();
+    hello.header.mutable_hello()->set_protocol(*GetParam().version);
+    client->send(1, hello);
+  }
+  client->send(2, control::request(&control::Request::mutable_shutdown));
+  client->send(3, control::hello());
+  client->send(4, control::request(&control::Request::mutable_shutdown));
+  run_until([&] { return client->closed; });
+  ASSERT_EQ(client->answers.size(), 1U);
+  ASSERT_EQ(failure_of(*client, 0), static_cast<std::uint16_t>(errc::version));
+  EXPECT_EQ(client->find<control::Failure>(0)->text(), GetParam().refusal);
+  EXPECT_NE(log.str().find(GetParam().refusal), std::string::npos) << log.str();
+  EXPECT_EQ(server->counters().refused, 1U);
+  const auto next = connect();
+  EXPECT_EQ(shutdowns, 0);
+  EXPECT_EQ(server->clients(), 1U);
 }
 
 TEST_F(ControlServerTest, a_member_gets_what_is_published) {
@@ -286,7 +355,7 @@ TEST_F(ControlServerTest, a_reply_that_has_no_room_can_be_tried_again) {
   ASSERT_TRUE(ask<control::Failure>(*member, 2, reply));
   EXPECT_EQ(failure_of(*member, 2), static_cast<std::uint16_t>(errc::queue_full));
   reply.body = control::text_body("answer");
-  EXPECT_TRUE(ask<control::Done>(*member, 3, reply));
+  EXPECT_TRUE(ask<control::Nothing>(*member, 3, reply));
   run_until([&] { return is_answered(*asker, 1); });
   EXPECT_EQ(failure_of(*asker, 1), 0);
 }
@@ -310,7 +379,8 @@ TEST_F(ControlServerTest, a_cancelled_join_leaves_and_says_so) {
   auto client = connect();
   ASSERT_TRUE(ask<control::Joined>(
       *client, 1, control::group_request(&control::Request::mutable_join, {"prices", ""})));
-  ASSERT_TRUE(ask<control::Done>(*client, 1, control::request(&control::Request::mutable_cancel)));
+  ASSERT_TRUE(
+      ask<control::Nothing>(*client, 1, control::request(&control::Request::mutable_cancel)));
   run_until([&] { return subscriptions() == 0; });
   client->send(77, control::request(&control::Request::mutable_cancel));  // of nothing: harmless
   ASSERT_TRUE(ask<control::Joined>(
@@ -323,10 +393,9 @@ TEST_F(ControlServerTest, requests_beyond_the_limit_wait_in_the_socket) {
   serve(limits);
   auto client = connect();
   constexpr std::uint64_t count = 1000;
-  for (std::uint64_t id = 1; id <= count; ++id)
-    client->send(id, control::request(&control::Request::mutable_status));
+  for (std::uint64_t id = 1; id <= count; ++id) client->send(id, control::call_request("status"));
   run_until([&] { return client->answers.size() == count; });
-  EXPECT_EQ(server->counters().requests, count);
+  EXPECT_EQ(server->counters().requests, 1 + count);
 }
 
 TEST_F(ControlServerTest, unacknowledged_messages_have_a_limit_of_their_own) {
@@ -335,17 +404,21 @@ TEST_F(ControlServerTest, unacknowledged_messages_have_a_limit_of_their_own) {
   limits.writes_max = 20;
   serve(limits);
   auto client = connect();
-  auto request = control::group_request(&control::Request::mutable_anycast, {"jobs", ""}, "",
-                                        *wire::encode_content({}, "job"));
-  request.header.mutable_anycast()->set_wait_for_member(true);
-  request.header.mutable_anycast()->set_within_ms(600'000);
+  auto request = control::anycast_request({"jobs", ""}, "job");
+  request.header.mutable_publish_batch()->set_wait_for_member(true);
+  request.header.mutable_publish_batch()->set_members_time_ms(600'000);
   for (std::uint64_t id = 1; id <= 30; ++id) client->send(id, request);
-  run_until([&] { return server->counters().requests >= limits.writes_max; });
+  run_until([&] { return server->counters().requests >= 1 + limits.writes_max; });
   auto worker = connect();
-  EXPECT_EQ(server->counters().requests, limits.writes_max);
+  EXPECT_EQ(server->counters().requests, 2 + limits.writes_max);
   worker->send(1, control::group_request(&control::Request::mutable_join, {"jobs", ""}));
-  run_until([&] { return client->answers.size() == 30; });
-  EXPECT_TRUE(client->find<control::Taken>(30));
+  for (std::uint64_t id = 1; id <= 30; ++id) {
+    run_until([&] { return is_answered(*client, id); });
+    const auto outcomes = client->all<control::BatchOutcome>(id);
+    ASSERT_FALSE(outcomes.empty());
+    EXPECT_EQ(outcomes.back()->failure().text(), "");
+    EXPECT_EQ(outcomes.back()->published().root().name(), "alpha");
+  }
 }
 
 TEST_F(ControlServerTest, groups_beyond_the_limit_are_refused) {
@@ -370,14 +443,14 @@ TEST_F(ControlServerTest, clients_beyond_the_limit_are_turned_away) {
   serve(limits);
   auto a = connect();
   auto b = connect();
-  auto c = connect();
+  auto c = connect_silently();
   run_until([&] { return c->closed; });
   EXPECT_EQ(server->counters().refused, 1U);
   const auto* failure = c->find<control::Failure>(0);
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->error(), static_cast<std::uint16_t>(errc::limit));
   EXPECT_NE(log.str().find("limit of 2 clients"), std::string::npos) << log.str();
-  EXPECT_TRUE(ask<control::Status>(*b, 1, control::request(&control::Request::mutable_status)));
+  EXPECT_TRUE(ask<control::Greeting>(*b, 1, control::hello()));
 }
 
 // Every message is either delivered or counted as lost, and what waits between
@@ -395,9 +468,13 @@ TEST_F(ControlServerTest, a_client_that_does_not_read_loses_messages_and_is_told
   constexpr std::uint64_t count = 400;
   const std::string payload(32 << 10, 'x');
   for (std::uint64_t i = 0; i < count; ++i) publish(payload);
-  EXPECT_TRUE(ask<control::Status>(*other, 1, control::request(&control::Request::mutable_status)));
+  EXPECT_TRUE(ask<control::Greeting>(*other, 1, control::hello()));
   slow->channel().resume_reading();
-  const auto delivered = [&] { return slow->all<control::Message>(1).size(); };
+  const auto delivered = [&] {
+    std::uint64_t sum = slow->all<control::Message>(1).size();
+    for (const auto* batch : slow->all<control::MessageBatch>(1)) sum += batch->count();
+    return sum;
+  };
   const auto lost = [&] {
     std::uint64_t sum = 0;
     for (const control::Lost* event : slow->all<control::Lost>(1)) sum += event->count();
@@ -427,7 +504,7 @@ TEST_F(ControlServerTest, a_shutdown_request_is_passed_on) {
   serve();
   auto client = connect();
   ASSERT_TRUE(
-      ask<control::Done>(*client, 1, control::request(&control::Request::mutable_shutdown)));
+      ask<control::Nothing>(*client, 1, control::request(&control::Request::mutable_shutdown)));
   run_until([&] { return shutdowns == 1; });
   EXPECT_FALSE(client->closed);
   server.reset();

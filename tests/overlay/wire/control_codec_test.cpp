@@ -64,24 +64,6 @@ struct CheckedFields {
     fill(published->mutable_root());
     fill(published->add_unreachable());
   }
-  void fill(Group* group) {
-    group->set_id(id());
-    group->set_mode(mode());
-    fill(group->mutable_parent());
-  }
-  void fill(AccessRights* rights) {
-    for (Grant* grant :
-         {rights->mutable_publish(), rights->mutable_join(), rights->mutable_manage()}) {
-      grant->add_keys(std::string(valid() ? 32 : 33, 'k'));
-      for (int peers = valid() ? 63 : 64; peers > 0; --peers) grant->add_peers(id());
-    }
-  }
-  template <class T>
-  T* with_group(T* answer) {
-    answer->set_group_id(id());
-    answer->set_mode(mode());
-    return answer;
-  }
 };
 
 // The message survives a round trip, and is refused if any one of its checked fields is invalid.
@@ -105,15 +87,6 @@ void expect_validated(void (*build)(Header&, CheckedFields&), bool has_content =
 
 TEST(ControlCodec, validates_every_checked_field_of_requests) {
   expect_validated<Request>(
-      [](Request& out, CheckedFields& fields) { out.set_route(fields.id()); });
-  expect_validated<Request>([](Request& out, CheckedFields& fields) {
-    out.mutable_create()->set_mode(fields.mode());
-    fields.fill(out.mutable_create()->mutable_access());
-  });
-  expect_validated<Request>([](Request& out, CheckedFields& fields) {
-    fields.fill(out.mutable_set_access()->mutable_access());
-  });
-  expect_validated<Request>(
       [](Request& out, CheckedFields& fields) { out.mutable_publish()->set_ack(fields.ack()); },
       true);
   expect_validated<Request>(
@@ -122,7 +95,6 @@ TEST(ControlCodec, validates_every_checked_field_of_requests) {
         out.mutable_publish_batch()->set_count(fields.batch_count());
       },
       true);
-  expect_validated<Request>([](Request& out, CheckedFields&) { out.mutable_anycast(); }, true);
   expect_validated<Request>([](Request& out, CheckedFields&) { out.mutable_ask(); }, true);
   expect_validated<Request>(
       [](Request& out, CheckedFields& fields) {
@@ -132,34 +104,19 @@ TEST(ControlCodec, validates_every_checked_field_of_requests) {
 }
 
 TEST(ControlCodec, validates_every_checked_field_of_answers) {
-  expect_validated<Answer>(
-      [](Answer& out, CheckedFields& fields) { out.mutable_done()->set_mode(fields.mode()); });
   expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
-    fields.fill(fields.with_group(out.mutable_access())->mutable_access());
+    out.mutable_greeting()->set_protocol(wire::protocol_version);
+    fields.fill(out.mutable_greeting()->mutable_self());
   });
-  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
-    fields.fill(out.mutable_status()->mutable_self());
-    fields.fill(out.mutable_status()->add_leaves());
-  });
-  expect_validated<Answer>(
-      [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_ring()->add_peers()); });
-  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
-    out.mutable_route()->set_key(fields.id());
-    fields.fill(out.mutable_route()->mutable_self());
-    fields.fill(out.mutable_route()->add_hops());
-  });
-  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
-    fields.fill(fields.with_group(out.mutable_tree())->add_nodes()->mutable_peer());
-  });
-  expect_validated<Answer>(
-      [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_groups()->add_groups()); });
   expect_validated<Answer>(
       [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_published()); });
   expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
     fields.fill(out.mutable_batch_outcome()->mutable_published());
   });
-  expect_validated<Answer>(
-      [](Answer& out, CheckedFields& fields) { fields.with_group(out.mutable_joined()); });
+  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
+    out.mutable_joined()->set_group_id(fields.id());
+    out.mutable_joined()->set_mode(fields.mode());
+  });
   expect_validated<Answer>(
       [](Answer& out, CheckedFields& fields) { fields.fill(out.mutable_message()->mutable_id()); },
       true);
@@ -169,10 +126,6 @@ TEST(ControlCodec, validates_every_checked_field_of_answers) {
         out.mutable_message_batch()->set_count(fields.batch_count());
       },
       true);
-  expect_validated<Answer>([](Answer& out, CheckedFields& fields) {
-    fields.fill(out.mutable_taken()->mutable_id());
-    fields.fill(out.mutable_taken()->mutable_member());
-  });
   expect_validated<Answer>(
       [](Answer& out, CheckedFields& fields) {
         fields.fill(out.mutable_replied()->mutable_id());
@@ -192,33 +145,6 @@ AnswerEnvelope queue_answer(std::uint32_t status, std::string_view json) {
   QueueAnswer answer;
   answer.set_status(status);
   return make_answer(answer, Buffer::copy_of(json));
-}
-
-// The counts are consecutive from `count`.
-Bridge bridge_of(const wire::GroupName& group, const std::string& queue, const std::string& url,
-                 const std::string& problem, std::uint64_t count) {
-  Bridge bridge;
-  *bridge.mutable_group() = to_proto(group);
-  bridge.set_queue(queue);
-  bridge.set_queue_url(url);
-  bridge.set_joined(true);
-  bridge.set_problem(problem);
-  bridge.mutable_counts()->set_sent(count++);
-  bridge.mutable_counts()->set_duplicates(count++);
-  bridge.mutable_counts()->set_late(count++);
-  bridge.mutable_counts()->set_unseen(count++);
-  bridge.mutable_counts()->set_lost(count++);
-  bridge.mutable_counts()->set_refused(count++);
-  bridge.mutable_counts()->set_encoded(count++);
-  bridge.mutable_counts()->set_headers_left_out(count++);
-  return bridge;
-}
-
-template <class List, class Entry>
-AnswerEnvelope copies(Entry* (List::*add)(), std::size_t count, const Entry& entry) {
-  List list;
-  for (; count > 0; --count) *(list.*add)() = entry;
-  return make_answer(list);
 }
 
 Peer longest_peer() {
@@ -255,7 +181,6 @@ TEST(ControlCodec, calls_to_queues_are_written_as_ever) {
 }
 
 TEST(ControlCodec, a_join_is_read_as_ever) {
-  // As a client of an earlier version writes it.
   EXPECT_EQ(hex_of(encode(77, group_request(&Request::mutable_join, {"g", "c"})).value()),
             "0000000e8000000a084d4a060a0167120163");
 }
@@ -286,28 +211,26 @@ TEST(ControlCodec, requests_and_replies_are_written_as_ever) {
                 "010078");
 }
 
-TEST(ControlCodec, bridges_are_written_as_ever) {
-  BridgeName name;
-  *name.mutable_group() = to_proto(wire::GroupName{"g", "c"});
-  name.set_queue("q");
-  EXPECT_EQ(hex_of(encode(77, request(&Request::mutable_add_bridge, name)).value()),
-            "000000138000000f084d720b0a060a0167120163120171");
-  EXPECT_EQ(hex_of(encode(77, request(&Request::mutable_remove_bridge, name)).value()),
-            "000000138000000f084d7a0b0a060a0167120163120171");
-  EXPECT_EQ(hex_of(encode(77, request(&Request::mutable_bridges)).value()),
-            "0000000980000005084d820100");
-  const Bridge bridge = bridge_of({"g", "c"}, "q", "u", "p", 1);
-  EXPECT_EQ(hex_of(encode(77, copies(&Bridges::add_bridges, 1, bridge), true).value()),
-            "000000328100002e084d10018a01270a250a060a01671201631201711a017520012a01703210"
-            "08011002180320042805300638074008");
+// Programs of all protocol versions need these to tell each other which of them to upgrade.
+TEST(ControlCodec, the_exchange_of_versions_is_written_as_ever) {
+  RequestEnvelope question = hello();
+  question.header.mutable_hello()->set_protocol(7);
+  EXPECT_EQ(hex_of(encode(1, question).value()), "0000000a80000006080112020807");
+  Greeting greeting;
+  greeting.set_protocol(7);
+  EXPECT_EQ(hex_of(encode(1, make_answer(greeting)).value()), "0000000a8100000608012a021807");
+  Failure refusal;
+  refusal.set_error(7);
+  refusal.set_text("x");
+  EXPECT_EQ(hex_of(encode(0, make_answer(refusal)).value()), "0000000b8100000722050807120178");
 }
 
-TEST(ControlCodec, a_page_of_bridges_fits_with_the_longest_names) {
-  const std::string name(255, 'n');
-  const std::uint64_t most = ~std::uint64_t{0};
-  const Bridge bridge =
-      bridge_of({name, name}, name, std::string(600, 'u'), std::string(400, 'p'), most - 8);
-  EXPECT_TRUE(encode(most, copies(&Bridges::add_bridges, bridge_page_size, bridge), true));
+TEST(ControlCodec, a_greeting_of_another_version_needs_no_other_field) {
+  for (const std::uint32_t version : {0U, wire::protocol_version + 1U}) {
+    Greeting greeting;
+    greeting.set_protocol(version);
+    EXPECT_EQ(round_trip(make_answer(greeting)).value().header.greeting().protocol(), version);
+  }
 }
 
 TEST(ControlCodec, calls_to_queues_are_bounded) {
@@ -331,14 +254,10 @@ TEST(ControlCodec, the_payload_is_shared_with_the_frame_it_came_in) {
   EXPECT_LE(payload.data() + payload.size(), frame->body.data() + frame->body.size());
 }
 
-TEST(ControlCodec, a_page_of_the_longest_entries_fits_a_frame) {
-  const auto page = round_trip(copies(&Ring::add_peers, page_size, longest_peer()));
-  EXPECT_EQ(page.value().header.ring().peers_size(), static_cast<int>(page_size));
-}
-
 TEST(ControlCodec, lists_longer_than_a_frame_are_refused) {
-  EXPECT_EQ(encode(1, copies(&Ring::add_peers, 1'000, longest_peer())).error(),
-            make_error_code(errc::too_large));
+  Published published;
+  for (int i = 0; i < 1'000; ++i) *published.add_unreachable() = longest_peer();
+  EXPECT_EQ(encode(1, make_answer(published)).error(), make_error_code(errc::too_large));
 }
 
 TEST(ControlCodec, what_a_later_version_says_is_left_empty) {
@@ -348,7 +267,7 @@ TEST(ControlCodec, what_a_later_version_says_is_left_empty) {
 
 TEST(ControlCodec, refuses_frames_of_another_kind) {
   Pipe pipe;
-  auto frame = pipe.through(encode(1, request(&Request::mutable_status)).value());
+  auto frame = pipe.through(encode(1, hello()).value());
   EXPECT_FALSE(decode_answer(*frame));
   frame->kind = 1;
   EXPECT_FALSE(decode_request(*frame));
@@ -358,10 +277,12 @@ TEST(ControlCodec, refuses_ids_of_another_length_and_content_that_is_none) {
   Frame frame;
   frame.kind = request_kind;
   frame.header = std::string_view(
-      "\x32\x03"
+      "\x9a\x01\x07\x12\x05\x0a\x03"
       "abc",
-      5);  // route = "abc"
+      10);  // reply.request.publisher = "abc"
+  frame.body = text_body("x");
   EXPECT_EQ(decode_request(frame).error().code, make_error_code(errc::protocol));
+  frame.body = {};
   frame.header = std::string_view("\x5a\x00", 2);  // publish without content
   EXPECT_FALSE(decode_request(frame));
 }

@@ -10,6 +10,23 @@ constexpr auto answer_time_max = std::chrono::seconds(30);
 // Tests publish at a fixed rate, also while a starved daemon reads nothing for seconds.
 constexpr std::size_t unsent_bytes_max = std::size_t{256} << 20;
 
+// No test of this client joins a pattern or a log with subjects, whose batches are named.
+control::AnswerEnvelope message_of_batch(const control::AnswerEnvelope& answer,
+                                         std::uint32_t index) {
+  const control::MessageBatch& batch = answer.header.message_batch();
+  if (batch.named()) wrong_answer(answer);
+  control::Message message;
+  *message.mutable_id() = batch.id();
+  message.mutable_id()->set_sequence(batch.id().sequence() + index);
+  message.set_epoch(batch.epoch());
+  if (batch.position() != 0) message.set_position(batch.position() + index);
+  message.set_stored_at_ms(batch.stored_at_ms());
+  auto single =
+      control::make_answer(message, wire::slice_batch(answer.body, batch.count(), index, 1));
+  single.header.set_id(answer.header.id());
+  return single;
+}
+
 }  // namespace
 
 void wrong_answer(const control::AnswerEnvelope& answer) {
@@ -45,12 +62,18 @@ bool Client::connect() {
   handlers.frame = [this](const wire::Frame& frame) {
     auto answer = control::decode_answer(frame);
     if (!answer) return;
-    const auto waiting = waiting_.find(answer->header.id());
-    if (waiting != waiting_.end()) OnAnswer(waiting->second)(*answer);
+    if (!answer->header.has_message_batch()) return pass_on(*answer);
+    for (std::uint32_t i = 0; i < answer->header.message_batch().count(); ++i)
+      pass_on(message_of_batch(*answer, i));
   };
   handlers.closed = [this](std::string_view) { channel_.reset(); };
   channel_->start(std::move(handlers));
-  return true;
+  return channel_ && channel_->send(control::encode(++last_id_, control::hello()).value());
+}
+
+void Client::pass_on(const control::AnswerEnvelope& answer) {
+  const auto waiting = waiting_.find(answer.header.id());
+  if (waiting != waiting_.end()) OnAnswer(waiting->second)(answer);
 }
 
 std::uint64_t Client::send(control::RequestEnvelope request, OnAnswer on_answer) {
@@ -68,6 +91,12 @@ void Client::cancel(std::uint64_t id) {
   if (!channel_) return;
   if (auto frame = control::encode(id, control::request(&control::Request::mutable_cancel)))
     channel_->send(std::move(*frame));
+}
+
+boost::json::value Client::call(control::RequestEnvelope request) {
+  const std::vector<control::AnswerEnvelope> parts = ask_any(std::move(request));
+  if (!parts.back().header.has_queue_answer()) wrong_answer(parts.back());
+  return client::json_in(parts);
 }
 
 std::vector<control::AnswerEnvelope> Client::ask_any(control::RequestEnvelope request) {

@@ -15,6 +15,7 @@
 #include "node/links/local_socket.hpp"
 #include "overlay/wire/control_codec.hpp"
 #include "support/control_requests.hpp"
+#include "support/verb_requests.hpp"
 
 namespace canopy::system_test {
 
@@ -27,12 +28,13 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // False while nobody answers at the socket.
+  // Also sends the Hello. False while nobody answers at the socket.
   bool connect();
   void close();
   bool connected() const noexcept { return channel_ != nullptr; }
 
-  // Every part of the answer, and for a Join every event, is passed on.
+  // Every part of the answer, and for a Join every event, is passed on. The messages of a
+  // MessageBatch are passed on one by one.
   std::uint64_t send(control::RequestEnvelope request, OnAnswer on_answer);
   void forget(std::uint64_t id) { waiting_.erase(id); }
 
@@ -44,7 +46,11 @@ class Client {
   template <class A>
   std::vector<A> ask(control::RequestEnvelope request);
 
+  // Like ask(), for a verb. Returns its result.
+  boost::json::value call(control::RequestEnvelope request);
+
  private:
+  void pass_on(const control::AnswerEnvelope& answer);
   std::vector<control::AnswerEnvelope> ask_any(control::RequestEnvelope request);
 
   boost::asio::io_context& io_;

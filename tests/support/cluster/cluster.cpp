@@ -27,6 +27,12 @@ std::vector<std::string> command_line(const std::string& name, const std::string
 
 }  // namespace
 
+std::uint64_t Status::counter(const std::string& name) const {
+  const boost::json::value* value = result_.at("counters").as_object().if_contains(name);
+  if (!value) throw std::runtime_error("no counter " + name);
+  return value->to_number<std::uint64_t>();
+}
+
 Daemon::Daemon(boost::asio::io_context& io, const std::string& name, const std::string& directory,
                std::vector<std::string> arguments)
     : name_(name),
@@ -52,37 +58,27 @@ std::uint16_t Daemon::port() const {
   return static_cast<std::uint16_t>(std::stoul(text.substr(text.rfind(':') + 1)));
 }
 
-control::Status Daemon::status() {
-  return client_.ask<control::Status>(control::request(&control::Request::mutable_status)).at(0);
+Status Daemon::status() {
+  return Status(client_.call(control::call_request("status", {}, {{"details", true}})));
 }
 
-std::uint64_t Daemon::counter(const std::string& name) {
-  const control::Status current = status();
-  for (const control::Counter& counter : current.counters())
-    if (counter.name() == name) return counter.value();
-  throw std::runtime_error("no counter " + name);
-}
+std::uint64_t Daemon::counter(const std::string& name) { return status().counter(name); }
 
-bool Daemon::active() { return client_.connect() && status().state() == "active"; }
+bool Daemon::active() {
+  return client_.connect() && client_.ask<control::Greeting>(control::hello()).at(0).state() ==
+                                  static_cast<std::uint32_t>(NodeState::active);
+}
 
 bool Daemon::becomes_active() {
   return eventually(seconds(5) * slowness, [this] { return active(); });
 }
 
-std::vector<control::Peer> Daemon::ring() {
-  std::vector<control::Peer> peers;
-  for (control::Ring& part :
-       client_.ask<control::Ring>(control::request(&control::Request::mutable_ring)))
-    std::copy(part.peers().begin(), part.peers().end(), std::back_inserter(peers));
-  return peers;
+std::vector<PeerInfo> Daemon::ring() {
+  return client::ring_in(client_.call(control::call_request("ring"))).peers;
 }
 
-std::vector<control::TreeNode> Daemon::tree(const std::string& group) {
-  std::vector<control::TreeNode> nodes;
-  for (control::Tree& part : client_.ask<control::Tree>(
-           control::group_request(&control::Request::mutable_tree, wire::GroupName{group, ""})))
-    std::copy(part.nodes().begin(), part.nodes().end(), std::back_inserter(nodes));
-  return nodes;
+std::vector<TreeNode> Daemon::tree(const std::string& group) {
+  return client::tree_in("", client_.call(control::call_request("tree", {group, ""}))).nodes;
 }
 
 Cluster::Cluster(std::vector<std::string> arguments) : arguments_(std::move(arguments)) {}
@@ -122,7 +118,7 @@ bool Cluster::is_one_ring() {
     if (!daemon->active()) return false;
     std::set<std::string> seen;
     try {
-      for (const control::Peer& peer : daemon->ring()) seen.insert(peer.name());
+      for (const PeerInfo& peer : daemon->ring()) seen.insert(peer.name);
     } catch (const std::runtime_error&) {
       return false;  // the walk did not come round
     }

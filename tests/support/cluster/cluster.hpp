@@ -16,6 +16,24 @@
 
 namespace canopy::system_test {
 
+// The result of the verb `status`, with its details.
+class Status {
+ public:
+  explicit Status(boost::json::value result) : result_(std::move(result)) {}
+
+  std::string state() const { return text("state"); }
+  std::string cluster() const { return text("cluster"); }
+  std::string cluster_uuid() const { return text("cluster_uuid"); }
+  bool founded() const { return result_.at("founded").as_bool(); }
+  std::uint64_t uptime_ms() const { return result_.at("uptime_ms").to_number<std::uint64_t>(); }
+  std::uint64_t counter(const std::string& name) const;
+
+ private:
+  std::string text(const char* name) const { return std::string(result_.at(name).as_string()); }
+
+  boost::json::value result_;
+};
+
 class Daemon {
  public:
   Daemon(boost::asio::io_context& io, const std::string& name, const std::string& directory,
@@ -31,13 +49,13 @@ class Daemon {
   Process& process() noexcept { return process_; }
   Client& client() noexcept { return client_; }
 
-  control::Status status();
+  Status status();
   std::uint64_t counter(const std::string& name);
   bool active();
   // Being up, it is soon.
   bool becomes_active();
-  std::vector<control::Peer> ring();
-  std::vector<control::TreeNode> tree(const std::string& group);
+  std::vector<PeerInfo> ring();
+  std::vector<TreeNode> tree(const std::string& group);
 
  private:
   std::string name_;

@@ -86,7 +86,7 @@ TEST(Daemon, IsUpWithinATenthOfASecond) {
     Daemon& daemon = cluster.add("quick", {"--data", cluster.directory() + "/data"});
     ASSERT_TRUE(cluster.until(seconds(5), [&] { return !daemon.address().empty(); }));
     ASSERT_TRUE(daemon.client().connect());
-    daemon.client().ask<control::Version>(control::request(&control::Request::mutable_version));
+    daemon.client().ask<control::Greeting>(control::hello());
     // The two waits overlap, so only the longer one is subtracted.
     const auto waited = std::max(run_queue_time("self") - waited_before,
                                  run_queue_time(std::to_string(daemon.process().pid())));
@@ -209,7 +209,7 @@ TEST(Daemon, StopsOnShutdownByTheControlSocket) {
   Cluster cluster;
   Daemon& daemon = cluster.add("a");
   ASSERT_TRUE(daemon.up());
-  daemon.client().ask<control::Done>(control::request(&control::Request::mutable_shutdown));
+  daemon.client().ask<control::Nothing>(control::request(&control::Request::mutable_shutdown));
   // The connection stays open until everything is said.
   EXPECT_TRUE(cluster.until(seconds(6), [&] { return !daemon.process().running(); }));
   EXPECT_EQ(daemon.process().wait(seconds(1)), 0);
@@ -305,7 +305,7 @@ TEST(Daemon, LivesOnWhenNobodyReadsItsOutput) {
   ::close(ends[1]);
   Client client(cluster.io(), cluster.directory() + "/a.sock");
   EXPECT_TRUE(cluster.until(seconds(10), [&] { return client.connect(); }));
-  client.ask<control::Version>(control::request(&control::Request::mutable_version));
+  client.ask<control::Greeting>(control::hello());
   EXPECT_TRUE(process.running());
 }
 

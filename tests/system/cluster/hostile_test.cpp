@@ -83,7 +83,7 @@ class HostileTest : public testing::Test {
   }
 
   wire::Hello hello() {
-    const control::Status status = cluster_[0].status();
+    const Status status = cluster_[0].status();
     wire::Hello hello;
     hello.cluster = *Uuid::parse(status.cluster_uuid());
     hello.cluster_name = status.cluster();

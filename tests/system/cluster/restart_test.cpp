@@ -106,9 +106,8 @@ class RestartTest : public testing::Test {
     }
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
     Client& client = cluster_[0].client();
-    client.ask<control::Done>(control::create_request({in_order, ""}, wire::GroupMode::ordered));
-    client.ask<control::Done>(
-        control::create_request({as_it_comes, ""}, wire::GroupMode::best_effort));
+    client.call(control::create_request({in_order, ""}, wire::GroupMode::ordered));
+    client.call(control::create_request({as_it_comes, ""}, wire::GroupMode::best_effort));
   }
 
   Daemon& add(const std::string& name) {
@@ -164,9 +163,9 @@ class RestartTest : public testing::Test {
     for (std::size_t i = 0; i < cluster_.size(); ++i)
       expected[cluster_[i].name()] = cluster_[i].address();
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
-      const std::vector<control::Peer> ring = cluster_[i].ring();
+      const std::vector<PeerInfo> ring = cluster_[i].ring();
       std::map<std::string, std::string> seen;
-      for (const control::Peer& peer : ring) seen[peer.name()] = peer.addresses().at(0);
+      for (const PeerInfo& peer : ring) seen[peer.name] = peer.addresses.at(0);
       if (ring.size() != expected.size() || seen != expected) return false;
     }
     return true;

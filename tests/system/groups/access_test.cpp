@@ -47,16 +47,11 @@ class AccessTest : public testing::Test {
   }
 
   // Closed to all but who has the token, and the last daemon.
-  control::RequestEnvelope creation() const {
-    control::AccessRights rights;
-    *rights.mutable_join() = control::to_proto(
-        wire::Grant{false, {Id::hash_of(name_of_daemon(access_daemons - 1))}, {token_id(secret_)}});
-    *rights.mutable_publish() = rights.join();
-    *rights.mutable_manage() =
-        control::to_proto(wire::Grant{false, {Id::hash_of(name_of_daemon(0))}, {}});
-    auto request = control::create_request(closed_group, wire::GroupMode::ordered);
-    *request.header.mutable_create()->mutable_access() = rights;
-    return request;
+  control::RequestEnvelope creation(const std::string& managers = "peer:peer-0") const {
+    const std::string users =
+        to_text(Grant{false, {Key::of(name_of_daemon(access_daemons - 1))}, {token_id(secret_)}});
+    return control::create_request(closed_group, wire::GroupMode::ordered,
+                                   {{"join", users}, {"publish", users}, {"manage", managers}});
   }
 
   // What comes of it: 0, or the error.
@@ -119,20 +114,16 @@ class AccessTest : public testing::Test {
   // Looks, and changes what it has seen, several times.
   void change_list(Manager& manager) {
     if (manager.changes++ == changes_each) return;
-    ask_as(manager, "look",
-           control::request(&control::Request::mutable_access, control::to_proto(closed_group)),
+    ask_as(manager, "look", control::call_request("access", closed_group),
            [&](const control::AnswerEnvelope& answer) {
-             const auto* access = control::get_if<control::Access>(answer);
-             if (!access) return change_list(manager);
-             auto request =
-                 control::group_request(&control::Request::mutable_set_access, closed_group);
-             control::SetAccess& change = *request.header.mutable_set_access();
-             change.set_version(access->version());
-             *change.mutable_access() = access->access();
-             wire::Grant joiners = from_proto(access->access().join());
-             joiners.peers = {Id::hash_of(name_of_daemon(manager.daemon)),
-                              Id::hash_of("change " + std::to_string(manager.changes))};
-             *change.mutable_access()->mutable_join() = control::to_proto(joiners);
+             if (answer.header.has_failure()) return change_list(manager);
+             const GroupDefinition seen = client::definition_in({}, client::json_in({&answer, 1}));
+             Grant joiners = seen.access.value().join;
+             joiners.peers = {Key::of(name_of_daemon(manager.daemon)),
+                              Key::of("change " + std::to_string(manager.changes))};
+             const auto request = control::call_request(
+                 "set-access", closed_group,
+                 {{"version", std::to_string(seen.access_version)}, {"join", to_text(joiners)}});
              ask_as(manager, "set", request,
                     [&](const control::AnswerEnvelope&) { change_list(manager); });
            });
@@ -160,7 +151,7 @@ class AccessTest : public testing::Test {
 };
 
 TEST_F(AccessTest, ListsHoldWhileRootsAreKilled) {
-  EXPECT_FALSE((*cluster_)[0].client().ask<control::Done>(creation()).front().existed());
+  EXPECT_FALSE((*cluster_)[0].client().call(creation()).at("existed").as_bool());
   std::vector<std::size_t> running{0, 1, 2, 3, 4, 5};
   expect_enforced(running);
   for (int round = 0; round < 2; ++round) {
@@ -175,24 +166,20 @@ TEST_F(AccessTest, ListsHoldWhileRootsAreKilled) {
 }
 
 TEST_F(AccessTest, ListsModesAndDeletionsAreThereAgainAfterEverythingWasKilled) {
-  (*cluster_)[0].client().ask<control::Done>(creation());
+  (*cluster_)[0].client().call(creation());
   const wire::GroupName deleted{"deleted", ""};
-  (*cluster_)[1].client().ask<control::Done>(control::create_request(deleted));
-  (*cluster_)[1].client().ask<control::Done>(
-      control::group_request(&control::Request::mutable_delete_group, deleted, ""));
+  (*cluster_)[1].client().call(control::create_request(deleted));
+  (*cluster_)[1].client().call(control::call_request("delete", deleted));
   for (std::size_t i = 0; i < access_daemons; ++i) {
     (*cluster_)[i].process().signal(SIGKILL);
     (*cluster_)[i].process().wait(seconds(5));
   }
   cluster_.emplace();
   ASSERT_NO_FATAL_FAILURE(start());
-  const auto known = (*cluster_)[2]
-                         .client()
-                         .ask<control::Access>(control::request(&control::Request::mutable_access,
-                                                                control::to_proto(closed_group)))
-                         .front();
-  EXPECT_EQ(control::mode_of(known.mode()), wire::GroupMode::ordered);
-  EXPECT_TRUE(known.created());
+  const GroupDefinition known = client::definition_in(
+      {}, (*cluster_)[2].client().call(control::call_request("access", closed_group)));
+  EXPECT_EQ(known.mode, GroupMode::ordered);
+  EXPECT_TRUE(known.created);
   expect_enforced({0, 1, 2, 3, 4, 5});
   EXPECT_EQ(outcome(3, control::group_request(&control::Request::mutable_join, deleted, "")),
             unsigned(errc::no_such_group));
@@ -201,9 +188,7 @@ TEST_F(AccessTest, ListsModesAndDeletionsAreThereAgainAfterEverythingWasKilled) 
 // Two who manage a group change its list at the same time, again and again, while its
 // root is stopped now and then: each call is answered, in its time.
 TEST_F(AccessTest, EveryChangeIsAnsweredWhileTheRootIsStopped) {
-  auto open = creation();
-  open.header.mutable_create()->mutable_access()->mutable_manage()->Clear();
-  (*cluster_)[0].client().ask<control::Done>(open);
+  (*cluster_)[0].client().call(creation("anyone"));
   constexpr int rounds = 4;
   for (int round = 0; round < rounds; ++round) {
     const std::size_t stopped = root();

@@ -4,28 +4,12 @@ A scripted control socket supplies the trees. console/data_paths_test.py uses re
 """
 
 import json
-import socket
-import struct
-import subprocess
 import unittest
 
-from harness.paths import BIN, temporary_folder
-from support.waiting import DEADLINE_S
+from support.scripted_daemon import run_against_script
 
-UNKNOWN = -1
-
-
-def varint(number):
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
-
-
-def field(number, value):
-    """One field of a message in proto/control.proto."""
-    if isinstance(value, float):
-        return varint(number << 3 | 1) + struct.pack("<d", value)
-    if isinstance(value, int):
-        return varint(number << 3) + varint(value)
-    return varint(number << 3 | 2) + varint(len(value)) + value
+UNKNOWN = None
+NO_MATCHES = {"routed_patterns": [], "tree_patterns": [], "queue_groups": [], "logs": []}
 
 
 def id_of(name):
@@ -33,11 +17,10 @@ def id_of(name):
 
 
 def node(name, parent=None, sources=(), copies=0.0, zone="", answered=True):
-    peer = field(1, id_of(name)) + field(2, name.encode()) + field(5, zone.encode())
-    return b"".join([field(1, peer), b"" if parent is None else field(2, parent),
-                     field(3, answered), field(4, answered),
-                     *(field(7, source << 1 ^ source >> 31) for source in sources),
-                     b"" if copies is None else field(8, copies)])
+    return {"name": name, "id": id_of(name).hex(), "zone": zone, "incarnation": 1, "addresses": [],
+            "parent": parent, "member": answered, "answered": answered, "denied": False,
+            "messages": 0, "slow_consumers": [], "sources": sources, "copies": copies,
+            "routed": False}
 
 
 CHANGING = [
@@ -56,27 +39,12 @@ class TreeTest(unittest.TestCase):
     maxDiff = None
 
     def tree(self, stripes, nodes, *options, status=0):
-        path = self.enterContext(temporary_folder()) / "control"
-        listener = self.enterContext(socket.socket(socket.AF_UNIX))
-        listener.settimeout(DEADLINE_S)
-        listener.bind(str(path))
-        listener.listen()
-        command = self.enterContext(subprocess.Popen(
-            [BIN / "canopy", "--control", path, "tree", "g", *options], encoding="utf-8",
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
-        connection = self.enterContext(listener.accept()[0])
-        requests = self.enterContext(connection.makefile("rb"))
-        tree = (field(1, field(1, b"g")) + field(2, id_of("g")) + field(4, True)
-                + field(6, stripes) + b"".join(field(3, one) for one in nodes))
-        daemon_status = field(1, field(1, id_of("root")))
-        # Like a daemon of an earlier release, it refuses the question for the path.
-        refusals = [field(4, field(1, 1))] if "--json" in options else []
-        for number, answer in enumerate([field(6, daemon_status), field(9, tree), *refusals], 1):
-            requests.read(int.from_bytes(requests.read(4), "big"))
-            header = field(1, number) + answer
-            connection.sendall(struct.pack(">IBBH", 4 + len(header), 0x81, 0, len(header)) + header)
-        output = command.communicate(timeout=DEADLINE_S)[0]
-        self.assertEqual(command.returncode, status, output)
+        tree = {"group": "g", "group_id": id_of("g").hex(), "mode": "best-effort",
+                "stripes": stripes, "routes": "unknown", "sole_publisher": "", "complete": True,
+                "nodes": nodes}
+        returned, output = run_against_script(["tree", "g", *options],
+                                              results={"tree": tree, "path": NO_MATCHES})
+        self.assertEqual(returned, status, output)
         return output
 
     def test_text_names_unknown_sources_zones_and_peers_outside_the_plan(self):
@@ -131,11 +99,8 @@ Outside the plan, fed by their parent in the tree
         self.assertLessEqual(max(map(len, plan.splitlines() + copies.splitlines())), 100)
         self.assertEqual(plan.split("root → ")[1].replace("\n" + " " * 19, " ").split(", "), names)
 
-    def test_an_older_daemon_reports_neither_stripes_nor_copies(self):
-        nodes = [node("root", copies=None), node("a", 0, copies=None)]
-        tree = json.loads(self.tree(0, nodes, "--json"))
-        self.assertEqual((tree["stripes"], [one["copies"] for one in tree["nodes"]]),
-                         (0, [None, None]))
+    def test_without_a_plan_only_the_tree_is_drawn(self):
+        nodes = [node("root"), node("a", 0)]
         self.assertEqual(self.tree(0, nodes).splitlines()[1:],
                          ["root *  726f6f74  -  root", "└─ a *  61000000  -  depth 1"])
 

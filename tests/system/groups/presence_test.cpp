@@ -70,17 +70,14 @@ class PresenceTest : public testing::Test {
     throw std::runtime_error("no daemon " + name);
   }
 
-  std::size_t root() { return index_of(alive().tree("news").at(0).peer().name()); }
+  std::size_t root() { return index_of(alive().tree("news").at(0).peer.name); }
 
   // What the root counts, and what each watcher was told last.
   bool becomes_right(std::uint64_t members) {
     return cluster_.until(seconds(40) * slowness, [&] {
-      const auto counted = alive()
-                               .client()
-                               .ask<control::MemberCount>(
-                                   control::group_request(&control::Request::mutable_members, news))
-                               .at(0);
-      return counted.members() == members && counted.complete() && shown_.size() == members &&
+      const MemberCount counted =
+          client::member_count_in(alive().client().call(control::call_request("members", news)));
+      return counted.members == members && counted.complete && shown_.size() == members &&
              std::ranges::all_of(shown_,
                                  [&](const auto& watcher) { return watcher.second == members; });
     });
@@ -129,7 +126,7 @@ TEST_F(PresenceTest, TheLastMessageOutlivesTheRoot) {
 TEST_F(PresenceTest, TheTreeIsShownWhileANewRootTakesOver) {
   cluster_.start(peers);
   ASSERT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
-  alive().client().ask<control::Done>(control::create_request(news, wire::GroupMode::ordered));
+  alive().client().call(control::create_request(news, wire::GroupMode::ordered));
   kill(root());
   EXPECT_FALSE(is_dead(root()));
 }

@@ -123,9 +123,9 @@ TEST(Publish, LosesNothingWhileAForwarderAndTheRootDepartInOrder) {
   for (int departures = 0; departures < 3; ++departures) {
     // The root, or the first node of its tree, that is no member.
     std::size_t leaver = 0;
-    for (const control::TreeNode& node : cluster[0].tree("news"))
+    for (const TreeNode& node : cluster[0].tree("news"))
       for (std::size_t i = 4; i < cluster.size() && leaver == 0; ++i)
-        if (cluster[i].name() == node.peer().name()) leaver = i;
+        if (cluster[i].name() == node.peer.name) leaver = i;
     if (leaver == 0) break;
     for (int n = 0; n < 20; ++n) send_one();
     cluster[leaver].process().signal(SIGTERM);

@@ -119,13 +119,13 @@ TEST_F(RequestsTest, AThousandAnycastsArriveOnceEach) {
   const auto send_more = [&] {
     for (; sent < messages && sent < taken.size() + failed + window; ++sent) {
       const std::string text = std::to_string(sent);
-      auto anycast = control::group_request(&control::Request::mutable_anycast, {"jobs", ""}, "",
-                                            control::text_body(text));
       cluster_[sent % ring_size].client().send(
-          std::move(anycast), [&, text](const control::AnswerEnvelope& envelope) {
-            const auto* answer = control::get_if<control::Taken>(envelope);
-            if (answer)
-              taken[text] = answer->member().name();
+          control::anycast_request({"jobs", ""}, text),
+          [&, text](const control::AnswerEnvelope& envelope) {
+            if (envelope.header.more()) return;
+            const auto* outcome = control::get_if<control::BatchOutcome>(envelope);
+            if (outcome && !outcome->has_failure())
+              taken[text] = outcome->published().root().name();
             else
               ++failed;
           });

@@ -155,7 +155,7 @@ class SlowMemberTest : public testing::Test {
       })) << cluster_.logs();
     }
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(60) * slowness)) << cluster_.logs();
-    cluster_[publisher].client().ask<control::Done>(
+    cluster_[publisher].client().call(
         control::create_request({streams_[ordered].name(), ""}, wire::GroupMode::ordered));
     for (std::size_t i = 0; i < member_daemons; ++i) ASSERT_NO_FATAL_FAILURE(join(i));
   }
@@ -187,13 +187,13 @@ class SlowMemberTest : public testing::Test {
     return cluster_.size();
   }
 
-  std::set<std::size_t> below(std::size_t daemon, const std::vector<control::TreeNode>& nodes) {
+  std::set<std::size_t> below(std::size_t daemon, const std::vector<TreeNode>& nodes) {
     std::set<std::size_t> found;
-    std::set<std::uint32_t> inner;
-    for (std::uint32_t n = 0; n < nodes.size(); ++n) {
-      const std::size_t self = daemon_named(nodes[n].peer().name());
-      const bool under = nodes[n].has_parent() && inner.contains(nodes[n].parent());
-      if (under && nodes[n].member()) found.insert(self);
+    std::set<std::size_t> inner;
+    for (std::size_t n = 0; n < nodes.size(); ++n) {
+      const std::size_t self = daemon_named(nodes[n].peer.name);
+      const bool under = nodes[n].parent && inner.contains(*nodes[n].parent);
+      if (under && nodes[n].member) found.insert(self);
       if (under || self == daemon) inner.insert(n);
     }
     return found;
@@ -329,7 +329,7 @@ TEST_F(SlowMemberTest, ALeafThatIsStoppedHarmsNobody) {
 TEST_F(SlowMemberTest, AForwarderThatIsStoppedCostsThoseBelowItAPause) {
   ASSERT_NO_FATAL_FAILURE(grow());
   for (const Stream& stream : streams_) {
-    ASSERT_NE(daemon_named(cluster_[publisher].tree(stream.name()).at(0).peer().name()), forwarder);
+    ASSERT_NE(daemon_named(cluster_[publisher].tree(stream.name()).at(0).peer.name), forwarder);
   }
   ASSERT_NO_FATAL_FAILURE(join(forwarder));
   load_for(before_time);

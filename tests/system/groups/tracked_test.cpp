@@ -26,7 +26,7 @@ class TrackedTest : public testing::Test {
   void start(wire::GroupMode mode) {
     cluster_.start(count);
     ASSERT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
-    cluster_[0].client().ask<control::Done>(control::create_request({"news", ""}, mode));
+    cluster_[0].client().call(control::create_request({"news", ""}, mode));
     for (std::size_t i = 0; i < count; ++i) members_.join(i);
     ASSERT_TRUE(cluster_.until(seconds(10) * slowness, [&] { return members_.joined() == count; }));
   }
@@ -49,10 +49,10 @@ class TrackedTest : public testing::Test {
   std::size_t leaf() {
     const auto nodes = cluster_[0].tree("news");
     for (std::size_t n = 0; n < nodes.size(); ++n) {
-      const bool parent = std::ranges::any_of(
-          nodes, [n](const auto& node) { return node.has_parent() && node.parent() == n; });
+      const bool parent =
+          std::ranges::any_of(nodes, [n](const auto& node) { return node.parent == n; });
       for (std::size_t i = 1; i < cluster_.size() && !parent; ++i)
-        if (cluster_[i].name() == nodes[n].peer().name()) return i;
+        if (cluster_[i].name() == nodes[n].peer.name) return i;
     }
     return 0;
   }

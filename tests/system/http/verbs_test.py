@@ -5,14 +5,17 @@ import json
 import subprocess
 import unittest
 import urllib.parse
+import uuid
 
 from harness.paths import BIN
 from support.waiting import DEADLINE_S
 from support.web_case import GATEWAY, TOKENS, WebCase, group_path, require
 
 websockets = require("websockets")
+yaml = require("yaml")
 
-READING = ("status", "ring", "groups", "tree", "members", "access", "history")
+READING = ("status", "ring", "route", "groups", "tree", "members", "access", "history")
+ERRC_CONFLICT = 29  # the command prints the number
 
 
 def over_http(peer, verb, group, token="admin", **parameters):
@@ -79,7 +82,7 @@ class Verbs(WebCase):
         for call in PROTOCOLS:
             with self.subTest(group := f"life/{call.__name__}"):
                 self.assertEqual(call(self.b, "create", group, mode="durable", max_age="2h"),
-                                 {"existed": False})
+                                 {"existed": False, "max_age_ms": 7_200_000, "max_size": 0})
                 receipt = self.b.publish(group, "one")
                 call(self.b, "commit", group, consumer="c", position=f"{receipt['epoch']}-1")
                 history = call(self.b, "history", group)
@@ -125,6 +128,85 @@ class Verbs(WebCase):
         for call in PROTOCOLS:
             self.assertEqual(len(call(self.b, "ring", None)["peers"]), 2)
             self.assertEqual(call(self.b, "groups", None, prefix="none")["groups"], [])
+
+    def test_a_route_ends_at_the_root_of_its_key(self):
+        root = over_http(self.a, "status", None)
+        hop = {name: root[name] for name in ("name", "id", "zone", "incarnation", "addresses")}
+        self.assertGreater(hop["incarnation"], 0)
+        for call in PROTOCOLS:
+            self.assertEqual(call(self.b, "route", None, key=root["id"]),
+                             {"key": root["id"], "hops": [hop]})
+            self.assertEqual(call(self.a, "route", None, key=root["id"][:10]),
+                             {"key": root["id"][:10].ljust(40, "0"), "hops": []})
+            for parameters in ({}, {"key": ""}, {"key": "xyz"}, {"key": "0" * 41}):
+                self.assertIn("key", call(self.b, "route", None, **parameters)["message"])
+
+    def test_the_status_has_its_details_only_on_request(self):
+        schemas = yaml.safe_load(self.a.ok("/openapi.yaml"))["components"]["schemas"]
+        described = {"ready", "findings", *schemas["StatusDetails"]["allOf"][-1]["properties"]}
+        for call in PROTOCOLS:
+            founder, joiner = (call(peer, "status", None, details="true")
+                               for peer in (self.a, self.b))
+            self.assertEqual(joiner.keys() - call(self.b, "status", None).keys(), described)
+            self.assertEqual((founder["founded"], joiner["founded"]), (True, False))
+            self.assertEqual(uuid.UUID(joiner["cluster_uuid"]), uuid.UUID(founder["cluster_uuid"]))
+            self.assertEqual([leaf["name"] for leaf in joiner["leaves"]], ["a"])
+            self.assertEqual((joiner["ready"], joiner["in_minority"]), (True, False))
+            self.assertEqual(joiner["counters"]["link.rejects_sent"], 0)
+            self.assertNotIn("ok", [finding["severity"] for finding in joiner["findings"]])
+
+    def test_the_list_of_groups_ends_at_its_limit(self):
+        names = [f"limited-{number}" for number in range(3)]
+        for name in names:
+            self.events(self.b, name)
+        for call in PROTOCOLS:
+            for limit in (2, 3, 1_000_000):
+                listed = call(self.b, "groups", None, prefix="limited-", limit=limit)
+                self.assertEqual(([group["group"] for group in listed["groups"]],
+                                  listed["complete"]), (names[:limit], limit >= 3))
+            for limit in (0, 1_000_001, "many"):
+                self.assertIn("limit", call(self.b, "groups", None, limit=limit)["message"])
+
+    def test_a_listed_group_has_its_place_in_the_tree(self):
+        for peer in (self.a, self.b):
+            self.events(peer, "placed")
+        tree = over_http(self.a, "tree", "placed")
+        root, child = tree["nodes"]
+        self.assertEqual((root["denied"], child["denied"]), (False, False))
+        self.assertEqual(over_http(self.a, "access", "placed")["group_id"], tree["group_id"])
+        for node, parent, depth in ((root, None, 0), (child, root["name"], 1)):
+            [group] = over_http(getattr(self, node["name"]), "groups", None,
+                                prefix="placed")["groups"]
+            self.assertEqual((group["id"], group["parent"] and group["parent"]["name"],
+                              group["depth"]), (tree["group_id"], parent, depth))
+
+    def test_set_access_refuses_a_stale_version(self):
+        for call in PROTOCOLS:
+            with self.subTest(group := f"versions-{call.__name__}"):
+                call(self.b, "create", group, manage="anyone")
+                seen = call(self.b, "access", group)["version"]
+                changed = call(self.b, "set-access", group, publish="peer:a", version=seen)
+                self.assertNotEqual(changed["version"], seen)
+                stale = call(self.a, "set-access", group, publish="nobody", version=seen)
+                self.assertEqual(stale["error"],
+                                 ERRC_CONFLICT if call is over_control else "conflict")
+                invalid = call(self.a, "set-access", group, publish="nobody", version="latest")
+                self.assertIn("version", invalid["message"])
+                self.assertEqual(call(self.a, "access", group), changed)
+
+    def test_subjects_in_an_array_are_not_split_at_commas(self):
+        subjects = ["arrayed.a,b.*", "arrayed.c.>"]
+        created = over_websocket(self.b, "create", "arrayed", mode="durable", subjects=subjects)
+        self.assertIs(created.get("existed"), False, created)
+        self.assertCountEqual(over_http(self.b, "history", "arrayed")["subjects"], subjects)
+        refused = over_websocket(self.b, "create", "mixed", mode="durable", subjects=["a.*", 1])
+        self.assertIn("only strings", refused["message"])
+
+    def test_a_mode_conflict_names_the_mode(self):
+        over_control(self.b, "create", "in-order", mode="ordered")
+        for call in REMOTE:
+            conflict = call(self.b, "create", "in-order", mode="best-effort")
+            self.assertEqual((conflict["error"], conflict["mode"]), ("mode_conflict", "ordered"))
 
     def test_set_access_replaces_only_the_given_grants(self):
         for call in PROTOCOLS:

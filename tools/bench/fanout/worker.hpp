@@ -9,7 +9,7 @@
 //   received   tells how many distinct messages have arrived
 //   sequences  tells which messages of the first publisher have arrived
 //   report     prints what has arrived
-//   lines      tells whether messages pass through a descriptor; older workers fail instead
+//   lines      tells whether messages pass through a descriptor
 #pragma once
 
 #include <cstdint>

@@ -7,18 +7,33 @@
 
 #include "base/options/option_value.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/process/stop_signals.hpp"
 
 namespace canopy::tools {
 namespace {
 
-constexpr std::chrono::milliseconds stop_check_interval{50};
+constexpr std::chrono::milliseconds outage_check_interval{50};
+// This leaves time to report the outcome before a stopped program is ended.
+constexpr auto finish_stop_limit = stop_time_max - std::chrono::milliseconds(500);
+
+NodeOptions options_for(const std::vector<DaemonAddress>& daemons) {
+  NodeOptions options;
+  options.name = "canopy";
+  options.departure_time_max = std::chrono::seconds(4);
+  if (const auto& server = daemons.front().server) options.client.token_file = server->token_file;
+  return options;
+}
+
+std::shared_ptr<const peer::HostHandle> host_on(boost::asio::io_context& io) {
+  const auto post = [&io](std::function<void()>&& task) { boost::asio::post(io, std::move(task)); };
+  return std::make_shared<peer::HostHandle>(peer::HostHandle{post, {}});
+}
 
 }  // namespace
 
-Buffer content_body(const wire::Headers& headers, std::string_view payload) {
-  auto body = wire::encode_content(headers, payload, payload.size());
-  if (!body) throw Failure(body.error().message());
-  return std::move(*body);
+Failure to_failure(error_code error) {
+  return Failure(error.message(), static_cast<unsigned>(error.value()),
+                 static_cast<unsigned>(error_cause(error)));
 }
 
 void throw_if_failure(const control::AnswerEnvelope& answer) {
@@ -26,57 +41,52 @@ void throw_if_failure(const control::AnswerEnvelope& answer) {
     throw Failure(failure->text(), failure->error(), failure->cause());
 }
 
-// The pauses between attempts do not grow, because a short window must not fall between two.
+// The pauses between attempts do not grow, because a short window must not fall between two. Each
+// command limits its own wait for an answer.
 Client::Client(std::vector<DaemonAddress> daemons, Duration window)
-    : uplink_(io_, std::move(daemons), "", client::reconnect_interval, *this), window_(window) {
-  open();
+    : window_(window),
+      library_(io_, options_for(daemons), daemons, host_on(io_), io_.get_executor(),
+               {.owner = this,
+                .reconnect_pause_max = client::reconnect_interval,
+                .answer_time_max = std::chrono::years(1)}) {
+  const auto started = client::posted<>(io_, [](error_code) {});
+  library_.start(started);
+  while (!started->claimed()) io_.run_one();
   if (refusal_ && refusal_->is_usage()) throw UsageError(refusal_->what());
   if (refusal_) throw Failure(*refusal_);
 }
 
-void Client::open() {
-  refusal_.reset();
-  uplink_.start(client::Uplink::Greeting::skipped);
-  io_.restart();
-  while (!uplink_.is_online() && !refusal_) io_.run_one();
-  if (refusal_) return uplink_.stop();
-  // Sending this along with the command's first request saves version() a round trip.
-  if (address().server) {
-    start(control::request(&control::Request::mutable_version),
-          [this](const control::AnswerEnvelope& answer, bool) {
-            if (const auto* version = control::get_if<control::Version>(answer))
-              version_ = *version;
-          });
-  }
-}
-
-void Client::require_log_labels(std::string_view option, Deadline deadline) {
-  if (!version(deadline).log_labels())
-    throw Failure("this daemon does not support " + std::string(option) + ": upgrade canopyd");
-}
-
-const control::Version& Client::version(Deadline deadline) {
-  if (!version_)
-    version_ =
-        ask<control::Version>(control::request(&control::Request::mutable_version), deadline);
-  return *version_;
-}
-
 bool Client::run(const std::function<bool()>& done, Deadline deadline) {
   while (!done()) {
-    if (outage_) {
-      const bool has_reason = outage_->code() != 0 || !outage_->disconnected();
-      if (hangup_expected_ && !has_reason) return false;
-      throw Failure(*outage_);
-    }
+    if (!survives_outages_) throw_if_hung_up();
+    if (outage_) throw_if_hopeless();
+    if (deadline && Clock::now() >= *deadline) return false;
     io_.restart();
-    if (!deadline) {
+    if (outage_)
+      io_.run_one_for(outage_check_interval);
+    else if (deadline)
+      io_.run_one_until(*deadline);
+    else
       io_.run_one();
-    } else if (io_.run_one_until(*deadline) == 0 && Clock::now() >= *deadline) {
-      return done();
-    }
   }
   return true;
+}
+
+void Client::survive_outages(std::function<void()> on_reconnected) {
+  survives_outages_ = true;
+  on_reconnected_ = std::move(on_reconnected);
+  if (reconnects()) library_.uplink().prefer_majority();
+}
+
+void Client::poll() {
+  io_.restart();
+  io_.poll();
+}
+
+void Client::wait_for_event(Duration time) {
+  const auto work = boost::asio::make_work_guard(io_);
+  io_.restart();
+  io_.run_one_for(time);
 }
 
 void Client::pause() {
@@ -85,93 +95,95 @@ void Client::pause() {
   io_.run_for(client::retry_pause);
 }
 
-// --- The uplink's events ---
+void Client::finish() {
+  poll();
+  const auto stopped = client::posted<>(io_, [](error_code) {});
+  library_.stop(stopped);
+  while (!stopped->claimed() && !outage_ && !stop_overdue(finish_stop_limit)) wait_for_event();
+  close();
+  poll();
+}
 
-std::optional<Failure> Client::objection(const control::Status& status) {
-  if (!window_.accepts(status, service_, Clock::now())) return Failure("it is not ready");
-  window_.reconnected(status, Clock::now());
-  version_ = uplink_.version();
+void Client::close() {
+  on_reconnected_ = nullptr;
+  library_.close({});
+}
+
+// --- The library's events ---
+
+std::optional<Failure> Client::objection(const control::Greeting& daemon) {
+  if (!outage_) return std::nullopt;
+  if (!window_.accepts(daemon, service_, Clock::now()))
+    return Failure("is not ready", static_cast<unsigned>(errc::not_active));
+  window_.reconnected(daemon, Clock::now());
   return std::nullopt;
 }
 
 void Client::on_online() {
+  ++activity_;
+  if (!survives_outages_) return;
   outage_.reset();
   if (std::exchange(is_announced_, false)) complain("reconnected");
-  if (resumer_) resumer_->on_online();
+  if (on_reconnected_) on_reconnected_();
 }
 
 void Client::on_offline(const Failure& reason) {
+  ++activity_;
   outage_ = reason;
-  version_.reset();
-  const bool is_wanted = resumer_ && resumer_->on_offline();
-  is_wanted&& reconnects() && is_outage(reason) ? announce(reason) : uplink_.stop();
-}
-
-void Client::on_round_failed(const Failure& problems, bool is_conclusive) {
-  if (is_conclusive) refusal_ = problems;
-}
-
-// --- Reconnecting ---
-
-bool Client::reconnect(const Failure& cause, DaemonService service, const Stop& stop,
-                       Deadline limit) {
-  const Wait wait = await_daemon(cause, service, stop, limit);
-  if (wait == Wait::expired) complain(expiry_text());
-  return wait == Wait::reconnected;
-}
-
-bool Client::recover(const Failure& cause, DaemonService service, const Stop& stop,
-                     Deadline limit) {
-  if (service != DaemonService::groups || is_outage(cause) || !may_retry(cause)) {
-    const Wait wait = await_daemon(cause, service, stop, limit);
-    if (wait == Wait::expired) throw Failure(expiry_text(), cause);
-    return wait == Wait::reconnected;
+  if (!reconnects() || !is_outage(reason)) {
+    refusal_ = reason;
+    return library_.uplink().stop();
   }
-  complain(fmt::format("{}; trying again", cause.what()));
-  pause();
-  if ((stop && stop()) || (limit && Clock::now() >= *limit)) return false;
-  // A connection whose handler has thrown is read no more. If there is no other, the next attempt
-  // meets this outage.
-  Failure closed("the connection to the daemon was closed");
-  closed.set_disconnected(true);
-  uplink_.leave(closed);
-  open();
+  window_.begin(reason, Clock::now());
+  if (survives_outages_ && library_.state() != NodeState::departing) announce();
+}
+
+// Waiting does not help against another protocol version.
+void Client::on_round_failed(const Failure& problems, bool is_conclusive) {
+  if (is_conclusive && (!outage_ || problems.is(errc::version))) refusal_ = problems;
+}
+
+// --- Waiting for a daemon ---
+
+bool Client::recover(const Failure& cause, const Stop& stop, Deadline limit) {
+  const auto gives_up = [&] { return (stop && stop()) || (limit && Clock::now() >= *limit); };
+  if (!is_outage(cause)) {
+    if (service_ != DaemonService::groups || !window_.may_retry(cause, Clock::now())) return false;
+    complain(fmt::format("{}; trying again", cause.what()));
+    pause();
+    return !gives_up();
+  }
+  if (!reconnects()) return false;
+  if (!outage_) library_.uplink().leave(cause);
+  announce();
+  postpone_giving_up();
+  while (!library_.uplink().is_online()) {
+    if (gives_up()) return false;
+    throw_if_hopeless();
+    wait_for_event(outage_check_interval);
+  }
+  outage_.reset();
+  is_announced_ = false;
+  complain("reconnected");
   return true;
 }
 
-Client::Wait Client::await_daemon(const Failure& cause, DaemonService service, const Stop& stop,
-                                  Deadline limit) {
-  if (!reconnects() || !is_outage(cause)) return Wait::stopped;
-  announce(cause);
-  if (!outage_) uplink_.leave(cause);
-  service_ = service;
-  window_.begin(cause, Clock::now());
-  uplink_.start();
-  while (outage_) {
-    const bool is_stopped = (stop && stop()) || (limit && Clock::now() >= *limit);
-    if (is_stopped || Clock::now() >= window_.deadline()) {
-      uplink_.stop();
-      return is_stopped ? Wait::stopped : Wait::expired;
-    }
-    io_.restart();
-    io_.run_one_for(stop_check_interval);
-  }
-  return Wait::reconnected;
-}
-
-void Client::announce(const Failure& cause) {
+void Client::announce() {
   if (std::exchange(is_announced_, true)) return;
   const char* reason = "the connection to the daemon was closed";
-  if (!cause.disconnected()) reason = "the daemon is shutting down";
-  if (cause.is(errc::unreachable)) reason = cause.what();
+  if (!outage_->disconnected()) reason = "the daemon is shutting down";
+  if (outage_->is(errc::unreachable)) reason = outage_->what();
   complain(fmt::format("{}; reconnecting", reason));
 }
 
-std::string Client::expiry_text() const {
+void Client::throw_if_hopeless() const {
+  if (refusal_) throw Failure(*refusal_);
+  if (Clock::now() < window_.deadline()) return;
   if (window_.saw_joining())
-    return "the daemon came back, but has not entered the ring: see its log";
-  return fmt::format("the daemon did not come back within {} (--reconnect)",
-                     format_duration(window()));
+    throw Failure("the daemon came back, but has not entered the ring: see its log", *outage_);
+  throw Failure(fmt::format("the daemon did not come back within {} (--reconnect)",
+                            format_duration(window())),
+                *outage_);
 }
 
 }  // namespace canopy::tools

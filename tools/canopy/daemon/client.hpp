@@ -1,12 +1,13 @@
-// The library's uplink, for a program that does one thing at a time: requests are started, and
-// run() turns the event loop until something has happened. A long-running command survives a
-// restart of its daemon through retry() or reconnect(). One thread.
+// The library's client, for a program that does one thing at a time: operations are started, and
+// run() turns the event loop until something has happened. The library connects and reconnects.
+// This class only tells the user about outages, and limits the wait to --reconnect. One thread.
 #pragma once
 
 #include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
@@ -14,12 +15,16 @@
 #include <canopy/error.hpp>
 
 #include "canopy/failure.hpp"
+#include "node/client/client.hpp"
 #include "node/client/connection/reconnecting.hpp"
-#include "node/client/connection/uplink.hpp"
+#include "node/client/posted_promise.hpp"
 
 namespace canopy::tools {
 
+using boost::system::error_code;
 using client::DaemonAddress, client::DaemonService;
+
+Failure to_failure(error_code error);
 
 class Client final : private client::Uplink::Events {
  public:
@@ -27,149 +32,118 @@ class Client final : private client::Uplink::Events {
   using Deadline = std::optional<Clock::time_point>;
   using Stop = std::function<bool()>;
 
-  // For a command that is often busy with other things when its daemon goes.
-  struct Resumer {
-    // If it returns true, the client starts to reconnect without a call of reconnect().
-    std::function<bool()> on_offline;
-    std::function<void()> on_online;
-  };
-
-  // Connects to the first daemon that answers, whatever its release and state. Throws Failure that
-  // says how to get one. `window` is --reconnect, and 0 turns reconnecting off.
-  explicit Client(std::vector<DaemonAddress> daemons, Duration window = {});
+  // Connects to the first daemon that answers, whatever its state. Throws Failure that says how to
+  // get one. `window` is --reconnect, and 0 turns reconnecting off.
+  Client(std::vector<DaemonAddress> daemons, Duration window);
+  ~Client() { library_.close({}); }
 
   boost::asio::io_context& io() noexcept { return io_; }
-  client::Uplink& uplink() noexcept { return uplink_; }
-  const DaemonAddress& address() { return uplink_.connection().address(); }
+  client::Client& library() noexcept { return library_; }
+  const DaemonAddress& address() { return library_.uplink().connection().address(); }
+  // The latest daemon.
+  const control::Greeting& daemon() { return library_.uplink().daemon(); }
   bool hung_up() const noexcept { return outage_.has_value(); }
-
-  // --- Requests. As in client::Connection, but they do nothing while the daemon has hung up. ---
-
-  std::uint64_t start(control::RequestEnvelope request, client::Connection::Handler handler) {
-    return outage_ ? 0 : uplink_.connection().start(std::move(request), std::move(handler));
+  void throw_if_hung_up() const {
+    if (outage_) throw Failure(*outage_);
   }
-  void cancel(std::uint64_t id) { uplink_.connection().cancel(id); }
-  bool notify(control::RequestEnvelope request) {
-    return !outage_ && uplink_.connection().notify(std::move(request));
-  }
-  void set_reading(bool reading) {
-    if (!outage_) uplink_.connection().set_reading(reading);
-  }
+  // It grows with each answer, and whenever a connection begins or ends.
+  std::uint64_t activity() const noexcept { return activity_; }
 
-  // Asks the daemon once per connection.
-  const control::Version& version(Deadline deadline);
-  // Throws unless the daemon has publish ids, subjects and filters. An older one would ignore them.
-  void require_log_labels(std::string_view option, Deadline deadline);
-
-  // Handles events until done() says true; false when the deadline comes first.
-  // Throws Failure when the daemon hangs up, and whatever a handler throws.
+  // Handles events until done() says true; false when the deadline comes first. Throws Failure
+  // when the daemon hangs up, and whatever a handler throws.
   bool run(const std::function<bool()>& done, Deadline deadline);
-  // Runs the event loop for client::retry_pause.
+  // From now on, run() throws only if no daemon is back within --reconnect, because the library
+  // continues the command's operations. A daemon that lacks a majority is left for one that has it.
+  void survive_outages(std::function<void()> on_reconnected = {});
+  // The command is still busy with messages that it has, so --reconnect starts over.
+  void postpone_giving_up() { window_.restart(Clock::now()); }
+
+  // These handle events whether or not the daemon has gone: those that are due, or at least one
+  // if it comes within `time`.
+  void poll();
+  void wait_for_event(Duration time = std::chrono::milliseconds(50));
+  // Handles events for client::retry_pause.
   void pause();
 
-  // Waits for an answer of type T and merges its parts, whose bodies it appends to `body`. Throws
-  // Failure if the daemon refuses.
-  template <class T>
-  T ask(control::RequestEnvelope request, Deadline deadline, std::string* body = nullptr);
+  // Calls `start` with a promise, and returns its error and its results. Throws Failure at the
+  // deadline.
+  template <class... Results>
+  std::tuple<error_code, Results...> outcome_of(const auto& start, Deadline deadline);
 
-  // From now on, run() does not throw when the daemon hangs up.
-  void expect_hangup() noexcept { hangup_expected_ = true; }
+  // Lets the library settle what the command has left behind, for a limited time. Afterwards it
+  // calls nothing of the command any more.
+  void finish();
+  void close();
 
-  // --- Reconnecting. Not from within a handler. ---
+  // --- For the requests that the library has no operation for ---
+
+  // As client::Connection::start(), but it does nothing while the daemon has hung up.
+  std::uint64_t start(control::RequestEnvelope request, client::Connection::Handler handler) {
+    if (outage_) return 0;
+    return library_.uplink().connection().start(std::move(request), std::move(handler));
+  }
 
   bool reconnects() const noexcept { return window() != Duration(); }
   Duration window() const noexcept { return window_.length(); }
   Clock::time_point window_end() const { return Clock::now() + window(); }
-  void set_resumer(Resumer resumer) { resumer_ = std::move(resumer); }
-  // From now on, it leaves a daemon that lacks a majority for one that has it, as in an outage.
-  void prefer_majority() {
-    if (reconnects()) uplink_.prefer_majority();
-  }
 
-  // Runs the event loop until a new connection is ready for `service`. The caller must then start
-  // its requests again. Returns false if `cause` is no outage, if the window or `limit` expires, or
-  // if `stop` returns true. A daemon that is back gets 30 s to join the ring.
-  bool reconnect(const Failure& cause, DaemonService service, const Stop& stop = {},
-                 Deadline limit = {});
-
-  // Whether the failure is temporary, and the window has not expired since the last reconnection.
-  bool may_retry(const Failure& failure) const { return window_.may_retry(failure, Clock::now()); }
-
-  // Calls `attempt` again after each outage, and for groups while may_retry() allows it. Otherwise
-  // rethrows its Failure, or throws one that says that the daemon did not come back.
+  // Calls `attempt` again after each outage. For groups, it also does so after a temporary failure
+  // within --reconnect of a reconnection. Otherwise rethrows its Failure, or throws one that says
+  // that the daemon did not come back. Not from within a handler.
   template <class Attempt>
   auto retry(DaemonService service, const Attempt& attempt, const Stop& stop = {},
              Deadline limit = {}) {
+    service_ = service;
     while (true) {
       try {
         return attempt();
       } catch (const Failure& failure) {
-        if (!recover(failure, service, stop, limit)) throw;
+        if (!recover(failure, stop, limit)) throw;
       }
     }
   }
 
  private:
-  enum class Wait : std::uint8_t { reconnected, stopped, expired };
-
-  std::optional<Failure> objection(const control::Status& status) override;
+  std::optional<Failure> objection(const control::Greeting& daemon) override;
   void on_online() override;
   void on_offline(const Failure& reason) override;
   void on_round_failed(const Failure& problems, bool is_conclusive) override;
-  void after_answer() override {}
+  void after_answer() override { ++activity_; }
 
-  // Tries each daemon, and leaves the problem in `refusal_` if none answers.
-  void open();
-  bool recover(const Failure& cause, DaemonService service, const Stop& stop, Deadline limit);
-  Wait await_daemon(const Failure& cause, DaemonService service, const Stop& stop, Deadline limit);
-  void announce(const Failure& cause);
-  std::string expiry_text() const;
+  bool recover(const Failure& cause, const Stop& stop, Deadline limit);
+  void announce();
+  void throw_if_hopeless() const;
 
   boost::asio::io_context io_;
-  client::Uplink uplink_;
   client::ReconnectWindow window_;
   DaemonService service_ = DaemonService::groups;
-  std::optional<Resumer> resumer_;
-  std::optional<Failure> outage_;   // why the latest connection has ended, until there is another
-  std::optional<Failure> refusal_;  // of all daemons, in the latest round of attempts
-  std::optional<control::Version> version_;
+  // Why the latest connection has ended. It stays until the command's operations continue.
+  std::optional<Failure> outage_;
+  std::optional<Failure> refusal_;  // no daemon will serve this command
+  std::function<void()> on_reconnected_;
+  std::uint64_t activity_ = 0;
+  bool survives_outages_ = false;
   bool is_announced_ = false;  // the present outage
-  bool hangup_expected_ = false;
+  client::Client library_;
 };
-
-// Encodes a content as the body of a request. Throws Failure for invalid headers.
-Buffer content_body(const wire::Headers& headers, std::string_view payload);
 
 // Throws Failure if the answer is one.
 void throw_if_failure(const control::AnswerEnvelope& answer);
 
-template <class T>
-T Client::ask(control::RequestEnvelope request, Deadline deadline, std::string* body) {
-  std::optional<T> whole;
-  std::optional<Failure> failure;  // not thrown from within: the channel would read no more
-  bool done = false;
-  const std::uint64_t id =
-      start(std::move(request), [&](const control::AnswerEnvelope& answer, bool more) {
-        done = !more;
-        if (const T* part = control::get_if<T>(answer)) {
-          if (body != nullptr) *body += answer.body.view();
-          if (whole)
-            whole->MergeFrom(*part);
-          else
-            whole = *part;
-        } else if (const auto* refusal = control::get_if<control::Failure>(answer)) {
-          failure.emplace(refusal->text(), refusal->error(), refusal->cause());
-        }
-      });
-  const bool in_time = run([&] { return done; }, deadline);
-  uplink_.connection().forget(id);
-  if (!in_time)
+template <class... Results>
+std::tuple<error_code, Results...> Client::outcome_of(const auto& start, Deadline deadline) {
+  using Outcome = std::optional<std::tuple<error_code, Results...>>;
+  const auto outcome = std::make_shared<Outcome>();
+  const auto promise = client::posted<Results...>(io_, [outcome](auto&&... values) {
+    outcome->emplace(std::forward<decltype(values)>(values)...);
+  });
+  // An operation that nobody waits for any more is not sent again.
+  const std::shared_ptr<void> withdrawal(nullptr, [&promise](void*) { promise->claim(); });
+  start(promise);
+  if (!run([&promise] { return promise->claimed(); }, deadline))
     throw Failure("timed out: try a longer --timeout", static_cast<unsigned>(errc::timed_out));
-  if (failure) throw Failure(*failure);
-  if (!whole)
-    throw Failure(
-        "unexpected response from the daemon: check that canopy and canopyd have the same version");
-  return std::move(*whole);
+  while (!outcome->has_value()) wait_for_event();
+  return std::move(**outcome);
 }
 
 }  // namespace canopy::tools

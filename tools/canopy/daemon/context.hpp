@@ -9,6 +9,7 @@
 
 #include "canopy/daemon/client.hpp"
 #include "canopy/input/input.hpp"
+#include "node/client/queries.hpp"
 
 namespace canopy::tools {
 
@@ -22,29 +23,34 @@ struct Context {
   // Of a command that is answered at once; now + --timeout, or 30 s.
   Client::Deadline deadline() const;
 
-  template <class Answer>
-  Answer ask(control::RequestEnvelope request, std::string* body = nullptr) const {
-    return client.ask<Answer>(std::move(request), deadline(), body);
+  // Runs an operation of the library, such as client::tree(), and returns its result. The
+  // library's client and the promise are added to the arguments. Throws Failure.
+  template <class... Result>
+  auto ask(const auto& operation, const auto&... arguments) const {
+    auto outcome = client.outcome_of<Result...>(
+        [&](const auto& done) { operation(client.library(), arguments..., done); }, deadline());
+    if (const error_code error = std::get<0>(outcome)) throw to_failure(error);
+    if constexpr (sizeof...(Result) != 0) return std::move(std::get<1>(outcome));
   }
   // Prints the object with --json, and otherwise the text.
   void report(const boost::json::object& object, std::string_view text) const;
 };
 
+// For Context::ask(): the overloads of client::perform().
+inline constexpr auto perform = [](auto&... arguments) { client::perform(arguments...); };
+
 // "NAME" or "NAME@CREATOR"; the creator stays empty if there is none.
-wire::GroupName parse_group(const std::string& text);
+GroupName parse_group(const std::string& text);
 // The cluster's name, which is the creator of groups named without one.
-std::string cluster_name(Context& context);
+const std::string& cluster_name(const Context& context);
 
 // The group that a command line names, its creator filled in.
-wire::GroupName group_of(Context& context, const std::string& text);
-Id id_of(const wire::GroupName& group);
-
-// The token matters only with --server.
-control::Access access_of(Context& context, const wire::GroupName& group, const std::string& token);
+GroupName group_of(const Context& context, const std::string& text);
+Key id_of(const GroupName& group);
 
 // Runs one of the daemon's verbs. The group's name is empty for a verb that has none.
-boost::json::object call_verb(Context& context, const std::string& verb,
-                              const wire::GroupName& group, const std::string& token,
+boost::json::object call_verb(const Context& context, const std::string& verb,
+                              const GroupName& group, const std::string& token,
                               const boost::json::object& parameters = {});
 
 // What `ask` returns; a failure of it names the group.

@@ -26,36 +26,28 @@ bool patterns_overlap(std::string_view a, std::string_view b) {
   return a.empty() && b.empty();
 }
 
-std::optional<control::History> history_if_quick(Context& context, const wire::GroupName& name,
-                                                 const std::string& token) {
-  const auto answer = std::make_shared<std::optional<control::Answer>>();
-  context.client.start(
-      control::group_request(&control::Request::mutable_history, name, token),
-      [answer](const control::AnswerEnvelope& given, bool /*more*/) { *answer = given.header; });
-  const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(2);
-  context.client.run([&] { return answer->has_value() || context.client.hung_up(); },
-                     std::min(limit, context.deadline().value_or(limit)));
-  if (!answer->has_value() || !(*answer)->has_history()) return std::nullopt;
-  return (*answer)->history();
+std::optional<GroupHistory> history_if_quick(const Context& context, const GroupName& name,
+                                             const std::string& token) {
+  constexpr Duration wait_max = std::chrono::seconds(2);
+  const Context hurried{context.client, false,
+                        std::min(context.timeout.value_or(wait_max), wait_max)};
+  try {
+    return hurried.ask<GroupHistory>(perform, detail::HistoryQuery{name, token});
+  } catch (const Failure&) {
+    return std::nullopt;  // the command itself reports what matters
+  }
 }
 
 }  // namespace
-
-std::optional<std::string> stored_filter(const control::History& history,
-                                         const std::string& consumer) {
-  for (const control::ConsumerFilter& stored : history.consumer_filters())
-    if (stored.consumer() == consumer) return stored.filter();
-  return std::nullopt;
-}
 
 void warn_of_changed_filter(Context& context, const std::string& group,
                             const JoinOptions& command) {
   if (command.consumer.empty()) return;
   const auto history = history_if_quick(context, parse_group(group), command.token);
-  if (!history ||
-      std::ranges::count(history->consumers(), command.consumer, &control::Counter::name) == 0)
-    return;
-  const auto stored = stored_filter(*history, command.consumer);
+  if (!history || !history->consumers.contains(command.consumer)) return;
+  std::optional<std::string> stored;
+  if (history->consumer_filters.contains(command.consumer))
+    stored = history->consumer_filters.at(command.consumer);
   if (!stored && !command.filter.empty()) {
     complain(
         fmt::format("warning: the consumer '{}' of {} has no stored filter yet, and now skips what "
@@ -72,11 +64,11 @@ void warn_of_changed_filter(Context& context, const std::string& group,
 
 void warn_of_idle_filter(Context& context, const std::string& group, const std::string& token,
                          const std::string& filter) {
-  const wire::GroupName name = parse_group(group);
+  const GroupName name = parse_group(group);
   if (filter.empty() || pattern_matches(filter, name.name)) return;
   const auto history = history_if_quick(context, name, token);
   if (!history) return;
-  const auto& subjects = history->subjects();
+  const auto& subjects = history->subjects;
   for (const std::string& subject : subjects)
     if (patterns_overlap(subject, filter)) return;
   complain(fmt::format("warning: the filter '{}' matches no message of {}, which {}", filter, group,

@@ -16,7 +16,4 @@ void warn_of_idle_filter(Context& context, const std::string& group, const std::
 // filter that would skip the consumer's messages.
 void warn_of_changed_filter(Context& context, const std::string& group, const JoinOptions& command);
 
-std::optional<std::string> stored_filter(const control::History& history,
-                                         const std::string& consumer);
-
 }  // namespace canopy::tools

@@ -110,7 +110,8 @@ std::vector<DaemonAddress> GlobalOptions::daemon_addresses() const {
   if (!url_ && url.empty()) {
     if (!token_file_.empty() || !ca_file_.empty())
       throw UsageError("--server-token-file and --server-ca need --server or CANOPY_SERVER");
-    return {DaemonAddress{control_socket(control.empty() ? node::find_control_path() : control)}};
+    return {DaemonAddress{control_socket(control.empty() ? node::find_control_path() : control),
+                          std::nullopt, timeout().value_or(std::chrono::seconds(30))}};
   }
   std::vector<client::ServerAddress> servers;
   for (const std::string& one : split_urls(url))

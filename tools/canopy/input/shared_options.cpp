@@ -82,9 +82,10 @@ class TableFlags final : public clients::CallSource {
 bool needs_verbatim_token(Context& context, const std::string& group, RequiredGrant grant,
                           const std::string& verbatim) {
   try {
-    const auto answer = access_of(context, group_of(context, group), verbatim);
-    if (!answer.has_access()) return false;
-    const auto keys = from_proto((answer.access().*grant)()).keys;
+    const auto found =
+        context.ask<GroupDefinition>(client::access_with, group_of(context, group), verbatim);
+    if (!found.access) return false;
+    const std::vector<TokenId>& keys = (*found.access.*grant).tokens;
     return std::ranges::count(keys, token_id(verbatim)) > 0 &&
            std::ranges::count(keys, token_id(trim_blanks(verbatim))) == 0;
   } catch (const Failure&) {

@@ -14,21 +14,19 @@ struct GroupCommand {
   std::string token;
 };
 
-using RequiredGrant = const control::Grant& (control::AccessRights::*)() const;
+using RequiredGrant = Grant AccessList::*;
 
 // Declares GROUP, and checks it.
 void add_group(Command& command, std::string& group);
 // Declares --token-file, and fills in the token. It combines the next three functions.
-void add_token(Command& command, GroupCommand& given,
-               RequiredGrant grant = &control::AccessRights::join);
+void add_token(Command& command, GroupCommand& given, RequiredGrant grant = &AccessList::join);
 
 void add_token_file(Command& command, std::string& file);
 // The untrimmed token in the file. Without a file, it is that in CANOPY_TOKEN, or empty.
 std::string presented_token(const std::string& file);
 // Trims the token, unless a group's access list names only the untrimmed form. A byte order mark is
-// not part of a token, but earlier versions included it when they derived the token's key. Groups
-// that they stored must stay accessible with the same file. Asks the daemon only if the two forms
-// differ.
+// not part of a token, but stored access lists may have keys that were derived with it. Those
+// groups must stay accessible with the same file. Asks the daemon only if the two forms differ.
 void select_token_form(Context& context, const std::vector<std::string>& groups,
                        RequiredGrant grant, std::string& token);
 

@@ -28,6 +28,12 @@ class LineTally {
   void refused(std::uint64_t line, std::uint64_t count = 1);  // for certain
   // Returns the lines whose outcome is unknown. They stay unknown if another attempt is refused.
   const LineSet& lose_answers();
+  // The same for some lines.
+  void lose_answers(std::uint64_t line, std::uint64_t count) {
+    answers_lost_ += line_range(line, count);
+  }
+  // The lines that still lack their outcome after that.
+  LineSet unconfirmed() const { return answers_lost_ & open_; }
 
   std::uint64_t sent() const noexcept { return sent_; }
   std::uint64_t published() const noexcept { return published_; }

@@ -5,7 +5,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "overlay/wire/control_messages.hpp"
+#include <canopy/message.hpp>
 
 namespace canopy::tools {
 
@@ -13,9 +13,9 @@ namespace canopy::tools {
 std::string member_count_text(std::uint64_t members, bool complete);
 
 // "3 members (+1: b; -2: c and 1 more)".
-std::string text_of(const control::Presence& presence);
+std::string text_of(const Presence& presence);
 
 // Adds members, complete, joined, left, more_joined and more_left.
-void put_presence(boost::json::object& object, const control::Presence& presence);
+void put_presence(boost::json::object& object, const Presence& presence);
 
 }  // namespace canopy::tools

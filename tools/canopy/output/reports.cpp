@@ -14,7 +14,6 @@ namespace json = boost::json;
 namespace {
 
 std::string_view missing_text(std::string_view reason) {
-  if (reason == "old_version") return "runs an earlier version, which cannot be asked";
   if (reason == "storage_failed") return "cannot read all of its storage";
   if (reason == "not_in_ring") return "is not in the ring, and a durable group was created on it";
   return "did not answer";

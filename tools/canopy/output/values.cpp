@@ -10,44 +10,31 @@ namespace canopy::tools {
 
 namespace json = boost::json;
 
-std::string short_id(const std::string& id) { return to_hex(id).substr(0, short_id_digits); }
+std::string short_id(const Key& id) { return id.to_hex().substr(0, short_id_digits); }
 
-std::string first_address(const control::Peer& peer) {
-  return peer.addresses().empty() ? "-" : peer.addresses(0);
+std::string first_address(const PeerInfo& peer) {
+  return peer.addresses.empty() ? "-" : peer.addresses.front();
 }
 
-std::string display_name(const wire::GroupName& group, const std::string& default_creator) {
-  return GroupName{group.name, group.creator}.to_string(default_creator);
-}
-
-json::object to_json(const control::Peer& peer) {
+json::object to_json(const PeerInfo& peer) {
   json::object object;
-  object["id"] = to_hex(peer.id());
-  object["name"] = peer.name();
-  object["addresses"] = json::array(peer.addresses().begin(), peer.addresses().end());
-  object["zone"] = peer.zone();
-  object["incarnation"] = peer.incarnation();
+  object["id"] = peer.id.to_hex();
+  object["name"] = peer.name;
+  object["addresses"] = json::array(peer.addresses.begin(), peer.addresses.end());
+  object["zone"] = peer.zone;
+  object["incarnation"] = peer.incarnation;
   return object;
 }
 
-const char* text_of(wire::GroupMode mode) noexcept {
-  switch (mode) {
-    case wire::GroupMode::best_effort: break;
-    case wire::GroupMode::ordered: return "ordered";
-    case wire::GroupMode::durable: return "durable";
-  }
-  return "best-effort";
-}
-
-json::object to_json(const control::MessageId& id) {
+json::object to_json(const MessageId& id) {
   json::object object;
-  object["publisher"] = to_hex(id.publisher());
-  object["incarnation"] = id.incarnation();
-  object["sequence"] = id.sequence();
+  object["publisher"] = id.publisher.to_hex();
+  object["incarnation"] = id.incarnation;
+  object["sequence"] = id.sequence;
   return object;
 }
 
-void put_headers(json::object& object, const wire::Headers& headers) {
+void put_headers(json::object& object, const Headers& headers) {
   json::array list;
   for (const auto& [key, value] : headers) {
     json::object header;
@@ -58,7 +45,7 @@ void put_headers(json::object& object, const wire::Headers& headers) {
   object["headers"] = std::move(list);
 }
 
-void put_group(json::object& object, const wire::GroupName& group) {
+void put_group(json::object& object, const GroupName& group) {
   object["group"] = group.name;
   object["creator"] = group.creator;
 }

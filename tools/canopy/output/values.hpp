@@ -6,29 +6,25 @@
 
 #include <boost/json/object.hpp>
 
+#include <canopy/inspect.hpp>
+
 #include "base/text.hpp"
-#include "overlay/wire/control_messages.hpp"
 
 namespace canopy::tools {
 
 // Hexadecimal digits of an id that people get to see; JSON has all of them.
 inline constexpr std::size_t short_id_digits = 8;
 
-std::string short_id(const std::string& id);
-std::string first_address(const control::Peer& peer);  // "-" without any
+std::string short_id(const Key& id);
+std::string first_address(const PeerInfo& peer);  // "-" without any
 
-// "NAME@CREATOR", or "NAME" when the creator is the default one.
-std::string display_name(const wire::GroupName& group, const std::string& default_creator);
-
-const char* text_of(wire::GroupMode mode) noexcept;
-
-boost::json::object to_json(const control::Peer& peer);
-boost::json::object to_json(const control::MessageId& id);
+boost::json::object to_json(const PeerInfo& peer);
+boost::json::object to_json(const MessageId& id);
 
 // Adds "headers".
-void put_headers(boost::json::object& object, const wire::Headers& headers);
+void put_headers(boost::json::object& object, const Headers& headers);
 
 // Adds "group" and "creator".
-void put_group(boost::json::object& object, const wire::GroupName& group);
+void put_group(boost::json::object& object, const GroupName& group);
 
 }  // namespace canopy::tools

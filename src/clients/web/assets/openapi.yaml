@@ -162,7 +162,10 @@ paths:
         - {name: mode, in: query, schema: {type: string, enum: [best-effort, ordered, durable]}}
         - {name: max_age, in: query, description: Durable only., schema: {type: string}}
         - {name: max_size, in: query, description: Durable only., schema: {type: string}}
-        - {name: subjects, in: query, description: Patterns to store., schema: {type: string}}
+        - name: subjects
+          in: query
+          description: Patterns to store, separated by commas. JSON may also have them as an array.
+          schema: {type: string}
         - name: flow
           in: query
           description: With `drop`, no subscriber can slow the group's publishers.
@@ -183,7 +186,7 @@ paths:
                 type: object
                 properties:
                   existed: {type: boolean}
-                  max_age_ms: {type: integer, description: In force in an existing durable group.}
+                  max_age_ms: {type: integer, description: In force in a durable group.}
                   max_size: {type: integer, description: Like max_age_ms.}
                   not_applied: {type: array, items: {type: string}}
                   warning: {type: string, description: What was not applied or looks mistyped.}
@@ -202,8 +205,12 @@ paths:
               schema:
                 type: object
                 properties:
+                  group_id: {type: string}
                   mode: {type: string}
                   created: {type: boolean}
+                  version:
+                    type: string
+                    description: A decimal number that changes with the list, or 0 without a list.
                   created_by: {type: string, description: "The name of that peer, if known."}
                   created_by_id:
                     type: string
@@ -217,7 +224,18 @@ paths:
       operationId: setAccess
       summary: Replace the given grants of a group's access list
       x-right: admin
-      parameters: [*group, *groupToken, *publishGrant, *joinGrant, *manageGrant]
+      parameters:
+        - *group
+        - *groupToken
+        - *publishGrant
+        - *joinGrant
+        - *manageGrant
+        - name: version
+          in: query
+          description: >-
+            The `version` of the list that the change is based on. If the list has changed since,
+            the request fails with `conflict`. `manage=nobody` needs this parameter.
+          schema: {type: string}
       responses: *access
   /v1/groups/{name}/delete:
     post:
@@ -413,15 +431,22 @@ paths:
       operationId: getStatus
       summary: Describe this daemon and the caller's rights
       x-right: read
+      parameters:
+        - {name: details, in: query, schema: {type: boolean},
+           description: "Adds the ring's state, the counters and the problems."}
       responses:
         "200":
           description: The status.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
+          content:
+            application/json:
+              schema:
+                anyOf:
+                  - $ref: "#/components/schemas/Status"
+                  - $ref: "#/components/schemas/StatusDetails"
         default: *error
   /v1/health:
     get:
       operationId: getHealth
-      summary: Check that the daemon is running
       summary: Read this daemon's standing assessment
       x-right: read
       responses: &assessed
@@ -459,6 +484,28 @@ paths:
           description: The peers in id order.
           content: {application/json: {schema: {$ref: "#/components/schemas/Ring"}}}
         default: *error
+  /v1/route:
+    get:
+      operationId: getRoute
+      summary: Trace the route from this daemon to a key
+      x-right: inspect
+      parameters:
+        - {name: key, in: query, required: true, schema: {type: string},
+           description: 1 to 40 hexadecimal digits.}
+      responses:
+        "200":
+          description: The route.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  key: {type: string, description: All 40 digits.}
+                  hops:
+                    type: array
+                    description: The peers up to the key's root. Empty if this daemon is the root.
+                    items: {$ref: "#/components/schemas/Peer"}
+        default: *error
   /v1/groups:
     get:
       operationId: listGroups
@@ -466,6 +513,8 @@ paths:
       x-right: read
       parameters:
         - {name: prefix, in: query, schema: {type: string}}
+        - {name: limit, in: query, description: Not with `all`.,
+           schema: {type: integer, minimum: 1, maximum: 1000000, default: 1000}}
         - {name: all, in: query, schema: {type: boolean},
            description: Lists the cluster's created groups and stored logs.}
         - {name: after, in: query, schema: {type: string},
@@ -473,7 +522,7 @@ paths:
         - *groupToken
       responses:
         "200":
-          description: The first 1,000 groups by name; with `all`, a page of up to 1,000.
+          description: The first `limit` groups by name; with `all`, a page of up to 1,000.
           content:
             application/json:
               schema:
@@ -799,6 +848,7 @@ components:
             properties:
               error: {type: string, description: A stable code such as `no_such_group`.}
               cause: {type: string, description: Tells apart the situations that share a code.}
+              mode: {type: string, description: "With `mode_conflict` from `create`, the group's."}
               message: {type: string}
   schemas:
     Content:
@@ -867,6 +917,7 @@ components:
         name: {type: string}
         id: {type: string}
         zone: {type: string}
+        incarnation: {type: integer, format: int64, description: Grows when the peer restarts.}
         addresses: {type: array, items: {type: string}}
     Status:
       allOf:
@@ -886,6 +937,31 @@ components:
             gateway:
               type: object
               properties: {url: {type: string}, account: {type: string}, region: {type: string}}
+    StatusDetails:
+      description: The status with `details`. Its findings are only the warnings and errors.
+      allOf:
+        - $ref: "#/components/schemas/Status"
+        - $ref: "#/components/schemas/Health"
+        - properties:
+            cluster_uuid: {type: string, description: Empty until it has founded or joined one.}
+            founded: {type: boolean, description: It has founded the cluster since its start.}
+            digit_bits: {type: integer}
+            leaf_set_size: {type: integer}
+            leaves: {type: array, items: *peer, description: Clockwise from this daemon.}
+            table_entries: {type: integer, description: Of its routing table.}
+            neighbors: {type: integer}
+            missing_neighbors:
+              type: integer
+              description: Those that have failed, and were neither replaced nor forgotten.
+            in_minority: {type: boolean, description: More neighbours are missing than present.}
+            rights_may_be_stale:
+              type: boolean
+              description: It is in a minority, or has not met a majority since its start.
+            stale_for_ms: {type: integer, format: int64, description: How long that has been so.}
+            counters:
+              type: object
+              description: Diagnostics, whose names may change.
+              additionalProperties: *long
     Ring:
       type: object
       properties:
@@ -986,6 +1062,11 @@ components:
               root: {type: boolean}
               member: {type: boolean}
               attached: {type: boolean}
+              parent:
+                allOf: [*peer]
+                nullable: true
+                description: This daemon's parent in the tree.
+              depth: {type: integer, description: The number of peers above this daemon.}
               children: {type: integer}
               subscriptions: {type: integer}
     AllGroups:
@@ -1075,6 +1156,7 @@ components:
       type: object
       properties:
         group: {type: string}
+        group_id: {type: string}
         mode: *mode
         stripes:
           type: integer
@@ -1095,6 +1177,7 @@ components:
                   parent: {type: integer, nullable: true, description: An index into `nodes`.}
                   member: {type: boolean}
                   answered: {type: boolean}
+                  denied: {type: boolean, description: Its access list forbids it to answer.}
                   routed: {type: boolean, description: Publishers send straight to it.}
                   messages: {type: integer, format: int64, description: The latest message number.}
                   round_trip_us: {type: integer}

@@ -62,11 +62,6 @@ class Connection {
   // The same, but the request is queued if the daemon is behind.
   void send(control::RequestEnvelope request);
 
-  // While it does not read, the daemon holds back its answers.
-  void set_reading(bool reading) {
-    reading ? channel_->resume_reading() : channel_->pause_reading();
-  }
-
   bool hung_up() const noexcept { return hung_up_; }
   Failure hangup() const;
 

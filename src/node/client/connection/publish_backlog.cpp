@@ -27,6 +27,13 @@ bool PublishBacklog::is_in_flight(std::uint64_t first, std::uint32_t count) cons
          contains(std::prev(after)->second.unanswered, number_range(first, count));
 }
 
+void PublishBacklog::for_each_in_flight(
+    const std::function<void(std::uint64_t, std::uint32_t)>& visit) const {
+  for (const auto& [number, sent] : in_flight_)
+    for (const auto& range : sent.unanswered)
+      visit(first(range), static_cast<std::uint32_t>(length(range)));
+}
+
 Buffer PublishBacklog::content(std::uint64_t message) const {
   const auto found = std::prev(in_flight_.upper_bound(message));
   return messages_of(found->second.batch, message - found->first, 1).body;

@@ -2,6 +2,7 @@
 // wait to be sent again. A batch is identified by the number of its first message. No I/O.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -19,6 +20,7 @@ class PublishBacklog {
 
   // Whether these are one or more unanswered messages of one batch.
   bool is_in_flight(std::uint64_t first, std::uint32_t count) const;
+  void for_each_in_flight(const std::function<void(std::uint64_t, std::uint32_t)>& visit) const;
   // Of a message in flight.
   Buffer content(std::uint64_t message) const;
 

@@ -59,7 +59,9 @@ class PublishPipeline : public PublishBacklog {
     }
   }
 
-  void on_disconnected() {
+  // Calls `unconfirmed` with the number and the count of each run of messages that was in flight.
+  void on_disconnected(const auto& unconfirmed) {
+    for_each_in_flight(unconfirmed);
     retry_all();
     window_.clear();
   }

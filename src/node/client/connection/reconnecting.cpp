@@ -28,9 +28,9 @@ bool is_temporary(const Failure& failure) {
   }
 }
 
-bool is_ready(const control::Status& status, DaemonService service) {
-  return status.state() == "active" ||
-         (status.state() == "joining" && service == DaemonService::queues);
+bool is_ready(const control::Greeting& daemon, DaemonService service) {
+  return state_of(daemon) == NodeState::active ||
+         (state_of(daemon) == NodeState::joining && service == DaemonService::queues);
 }
 
 void ReconnectWindow::begin(const Failure& outage, Time now) {
@@ -40,16 +40,16 @@ void ReconnectWindow::begin(const Failure& outage, Time now) {
   deadline_ = now + length_;
 }
 
-bool ReconnectWindow::accepts(const control::Status& status, DaemonService service, Time now) {
-  if (status.state() == "joining" && !std::exchange(saw_joining_, true))
+bool ReconnectWindow::accepts(const control::Greeting& daemon, DaemonService service, Time now) {
+  if (state_of(daemon) == NodeState::joining && !std::exchange(saw_joining_, true))
     deadline_ = std::max(deadline_, now + rejoin_time_max);
-  return is_ready(status, service) && !(flapping_ && status.self().incarnation() == incarnation_);
+  return is_ready(daemon, service) && !(flapping_ && daemon.self().incarnation() == incarnation_);
 }
 
-void ReconnectWindow::reconnected(const control::Status& status, Time now) {
+void ReconnectWindow::reconnected(const control::Greeting& daemon, Time now) {
   flapping_ = false;
   reconnected_at_ = now;
-  incarnation_ = status.self().incarnation();
+  incarnation_ = daemon.self().incarnation();
 }
 
 bool ReconnectWindow::may_retry(const Failure& failure, Time now) const {

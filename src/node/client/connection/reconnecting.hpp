@@ -1,7 +1,10 @@
 // The rules for connecting to a daemon again. No I/O, and no clock.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+
+#include <canopy/inspect.hpp>
 
 #include "base/time.hpp"
 #include "node/client/connection/failure.hpp"
@@ -20,7 +23,10 @@ bool is_outage(const Failure& failure);
 // Whether the daemon is running, and the same request may succeed later.
 bool is_temporary(const Failure& failure);
 
-bool is_ready(const control::Status& status, DaemonService service);
+inline NodeState state_of(const control::Greeting& daemon) {
+  return static_cast<NodeState>(daemon.state());
+}
+bool is_ready(const control::Greeting& daemon, DaemonService service);
 
 // For a client that waits for its daemon only for a limited time.
 class ReconnectWindow {
@@ -31,12 +37,14 @@ class ReconnectWindow {
   Duration length() const noexcept { return length_; }
 
   void begin(const Failure& outage, Time now);
+  // The time does not count while the client is busy with messages that it already has.
+  void restart(Time now) { deadline_ = std::max(deadline_, now + length_); }
   // Whether the daemon that has answered will do. One that is joining its ring gets 30 s for that.
-  bool accepts(const control::Status& status, DaemonService service, Time now);
+  bool accepts(const control::Greeting& daemon, DaemonService service, Time now);
   Time deadline() const noexcept { return deadline_; }
   bool saw_joining() const noexcept { return saw_joining_; }
 
-  void reconnected(const control::Status& status, Time now);
+  void reconnected(const control::Greeting& daemon, Time now);
   // Whether the failure is temporary, and the window has not expired since the last reconnection.
   bool may_retry(const Failure& failure, Time now) const;
 

@@ -2,8 +2,6 @@
 
 #include <canopy/error.hpp>
 
-#include "overlay/durable/calls.hpp"
-
 namespace canopy::client {
 
 namespace {
@@ -47,7 +45,7 @@ bool ResumePoint::note(const control::Answer& answer, WallTime now) {
   if (answer.has_joined()) {
     shut_down_at_.reset();
     known_from_ = answer.joined().may_be_unknown() ? now + outage_max : now;
-    durable_ = control::mode_of(answer.joined().mode()) == wire::GroupMode::durable;
+    has_joined_ = true;
     arrived_.reset();
   }
   if (answer.has_position()) arrived_ = answer.position();
@@ -61,7 +59,5 @@ control::AnswerEnvelope ResumePoint::unknown_loss() {
   loss.header.mutable_lost()->set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
   return loss;
 }
-
-bool ResumePoint::is_in_log() const { return arrived_ && durable::is_log_epoch(arrived_->epoch()); }
 
 }  // namespace canopy::client

@@ -22,16 +22,7 @@ class ResumePoint {
   const wire::CursorMark& mark() const noexcept { return mark_; }
   static control::AnswerEnvelope unknown_loss();
 
-  // The answers after this position were dropped, and are to come again.
-  void rewind(const std::optional<control::StreamPosition>& position) {
-    arrived_ = position;
-    cursor_ = {};
-  }
-
-  bool has_joined() const noexcept { return durable_.has_value(); }
-  // Whether it is known that no log has its messages.
-  bool is_live() const noexcept { return durable_ == false; }
-  bool is_in_log() const;
+  bool has_joined() const noexcept { return has_joined_; }
 
  private:
   bool continues(const control::Answer& joined, WallTime now) const;
@@ -42,7 +33,7 @@ class ResumePoint {
   std::optional<WallTime> shut_down_at_;  // when the latest daemon said so
   WallTime known_from_ = {};              // to all publishers
   std::optional<control::StreamPosition> arrived_;
-  std::optional<bool> durable_;
+  bool has_joined_ = false;
   bool has_last_ = false;  // Join.last has been answered
   bool resumes_ = false;   // the latest Join has a position, so the daemon reports what is missing
 };

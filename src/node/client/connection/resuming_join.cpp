@@ -28,11 +28,6 @@ void ResumingJoin::cancel() {
   state_ = State::ended;
 }
 
-void ResumingJoin::rewind(const std::optional<control::StreamPosition>& position) {
-  point_.rewind(position);
-  if (state_ == State::ended) state_ = State::waiting;
-}
-
 void ResumingJoin::take(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
   const bool may_have_missed = point_.note(header, net::wall_now());

@@ -43,12 +43,10 @@ class ResumingJoin {
   // Ends the present request, if any. Also call it when the uplink goes offline.
   void interrupt();
   void cancel();
-  // The answers after this position were dropped, and are to come again, even the last one.
-  void rewind(const std::optional<control::StreamPosition>& position);
-  // Handles an answer to the Join, or the failure of a request that the Join depends on.
-  void take(const control::AnswerEnvelope& answer);
 
  private:
+  void take(const control::AnswerEnvelope& answer);
+
   Uplink& uplink_;
   const Hooks hooks_;
   State state_ = State::waiting;

@@ -28,9 +28,8 @@ Uplink::Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, 
   connection_.on_minority_notice([this] { probe_next(); });
 }
 
-void Uplink::start(Greeting greeting) {
+void Uplink::start() {
   stop();
-  greeting_ = greeting;
   round_ = {};
   attempt();
 }
@@ -60,36 +59,48 @@ void Uplink::attempt() {
   connection_.set_address(std::move(daemon));
   connection_.open([this](const std::optional<Failure>& problem) {
     if (problem) return attempt_failed(*problem);
-    greeting_ == Greeting::required ? greet() : go_online();
+    greet();
   });
 }
 
 void Uplink::greet() {
   after(connection_.address().connect_time_max,
-        [this] { attempt_failed(about_daemon("does not answer", errc::timed_out)); });
-  connection_.start(
-      control::request(&control::Request::mutable_version),
-      [this](const control::AnswerEnvelope& answer, bool) { version_ = answer.header.version(); });
-  connection_.start(
-      control::request(&control::Request::mutable_status),
-      [this](const control::AnswerEnvelope& answer, bool) { on_status(answer.header.status()); });
+        [this] { attempt_failed(about_daemon("does not answer: timed out", errc::timed_out)); });
+  connection_.start(control::hello(), [this](const control::AnswerEnvelope& answer, bool) {
+    on_greeting(answer.header);
+  });
 }
 
-void Uplink::on_status(const control::Status& status) {
-  // A daemon that is starting or stopping may answer with a failure.
-  if (!cluster_.empty() && !status.cluster().empty() && status.cluster() != cluster_)
-    return attempt_failed(about_daemon(
-        fmt::format("belongs to the cluster '{}', and not to '{}'", status.cluster(), cluster_),
-        errc::wrong_cluster));
-  if (const std::optional<Failure> why = events_.objection(status))
+// Why the daemon that has answered a Hello like this can never serve this client.
+std::optional<Failure> Uplink::mismatch(const control::Answer& answer) const {
+  const control::Greeting& daemon = answer.greeting();
+  if (daemon.protocol() != wire::protocol_version) {
+    const std::string name = "the daemon at " + connection_.address().name;
+    return Failure(
+        wire::version_mismatch({"this client", wire::protocol_version}, {name, daemon.protocol()}),
+        static_cast<unsigned>(errc::version));
+  }
+  if (cluster_.empty() || daemon.cluster() == cluster_) return std::nullopt;
+  return about_daemon(
+      fmt::format("belongs to the cluster '{}', and not to '{}'", daemon.cluster(), cluster_),
+      errc::wrong_cluster);
+}
+
+void Uplink::on_greeting(const control::Answer& answer) {
+  if (answer.has_failure())
+    return attempt_failed(
+        about_daemon("is not ready: " + answer.failure().text(), errc::not_active));
+  if (const std::optional<Failure> why = mismatch(answer)) return attempt_failed(*why);
+  if (const std::optional<Failure> why = events_.objection(answer.greeting()))
     return attempt_failed(about_daemon(why->what(), static_cast<errc>(why->code())));
-  cluster_ = status.cluster();
+  daemon_ = answer.greeting();
+  cluster_ = daemon_.cluster();
   go_online();
 }
 
 void Uplink::go_online() {
   state_ = State::online;
-  greeting_ = Greeting::required;
+  ++connections_;
   round_ = {};
   failed_rounds_ = 0;
   pauses_.reset();
@@ -165,18 +176,17 @@ void Uplink::probe_next() {
   probe_.set_address(daemons_[probed_]);
   probe_.open([this](const std::optional<Failure>& problem) {
     if (problem) return;
-    probe_.start(control::request(&control::Request::mutable_status),
-                 [this](const control::AnswerEnvelope& answer, bool) {
-                   on_probe_status(answer.header.status());
-                 });
+    probe_.start(control::hello(), [this](const control::AnswerEnvelope& answer, bool) {
+      on_probe_greeting(answer.header);
+    });
   });
 }
 
-void Uplink::on_probe_status(const control::Status& status) {
+void Uplink::on_probe_greeting(const control::Answer& answer) {
   probe_.disconnect();
-  const bool has_majority = status.has_rights_may_be_stale() && !status.rights_may_be_stale();
-  const bool is_same_cluster = cluster_.empty() || status.cluster() == cluster_;
-  if (!is_online() || !has_majority || !is_ready(status, DaemonService::groups) || !is_same_cluster)
+  const control::Greeting& other = answer.greeting();
+  if (!is_online() || mismatch(answer) || !other.has_majority() ||
+      !is_ready(other, DaemonService::groups))
     return;
   Failure reason = about_daemon("is cut off from most of its cluster", errc::unreachable);
   reason.set_disconnected(true);

@@ -1,4 +1,4 @@
-// Keeps the library or the command connected to one of its daemons. It tries them in turn, and
+// Keeps a client connected to one of its daemons. It tries them in turn, and
 // leaves one that hangs up, shuts down or falls silent. For the thread of its io_context.
 #pragma once
 
@@ -15,7 +15,7 @@ class Uplink {
   class Events {
    public:
     // Why this daemon will not do. If there is no reason, on_online() follows.
-    virtual std::optional<Failure> objection(const control::Status& status) = 0;
+    virtual std::optional<Failure> objection(const control::Greeting& daemon) = 0;
     virtual void on_online() = 0;
     // The connection has forgotten its requests. The next attempt follows, unless this stops it.
     virtual void on_offline(const Failure& reason) = 0;
@@ -28,17 +28,12 @@ class Uplink {
     ~Events() = default;
   };
 
-  enum class Greeting : std::uint8_t {
-    required,  // it asks for the daemon's version and status first
-    skipped,   // any daemon will do for the next connection, and version() is not known
-  };
-
-  // Without a `cluster`, that of the first daemon that is greeted applies. The pauses between
+  // Without a `cluster`, that of the first daemon applies. The pauses between
   // rounds of attempts grow up to `pause_max`.
   Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, std::string cluster,
          std::chrono::milliseconds pause_max, Events& events);
 
-  void start(Greeting greeting = Greeting::required);
+  void start();
   void stop();
   // Ends the connection, and turns to the next daemon.
   void leave(const Failure& reason) { leave_for(successor(current_), reason); }
@@ -58,7 +53,9 @@ class Uplink {
   node::TimerQueue& timers() noexcept { return timers_; }
   const std::vector<DaemonAddress>& daemons() const noexcept { return daemons_; }
   // Of the latest daemon.
-  const control::Version& version() const noexcept { return version_; }
+  const control::Greeting& daemon() const noexcept { return daemon_; }
+  // How often it has gone online.
+  std::uint64_t connections() const noexcept { return connections_; }
   const std::string& cluster() const noexcept { return cluster_; }
 
  private:
@@ -75,12 +72,13 @@ class Uplink {
 
   void attempt();
   void greet();
-  void on_status(const control::Status& status);
+  std::optional<Failure> mismatch(const control::Answer& answer) const;
+  void on_greeting(const control::Answer& answer);
   void go_online();
   void attempt_failed(const Failure& problem);
   void observe();
   void probe_next();
-  void on_probe_status(const control::Status& status);
+  void on_probe_greeting(const control::Answer& answer);
   std::size_t successor(std::size_t index) const { return (index + 1) % daemons_.size(); }
   Failure about_daemon(std::string_view text, errc code) const;
   void leave_for(std::size_t next, const Failure& reason);
@@ -95,12 +93,12 @@ class Uplink {
   Connection probe_;  // asks another daemon whether it has a majority
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
   State state_ = State::idle;
-  Greeting greeting_ = Greeting::required;
   bool prefers_majority_ = false;
   std::size_t current_ = 0;
   std::size_t probed_ = 0;
   MonoTime next_probe_at_ = {};
-  control::Version version_;
+  control::Greeting daemon_;
+  std::uint64_t connections_ = 0;
   Round round_;
   std::uint64_t failed_rounds_ = 0;
   store::Backoff pauses_;

@@ -13,7 +13,7 @@ std::uint32_t WorkAccount::note(const control::Answer& answer) {
   } else if (answer.has_message()) {
     count = (answer.message().anycast() ? !answer.message().has_reply_within_ms() : shares) ? 1 : 0;
   } else if (answer.has_joined()) {
-    state = answer.joined().takes_work_back() ? State::open : State::own;
+    state = State::open;
     join = answer.id();
     earlier = received;
   } else if (answer.recall() && state == State::open) {

@@ -37,6 +37,9 @@ class BatchObserver {
   // Call it before each sending. Returns how many of these messages come before the first that was
   // cancelled. Those can no longer be withdrawn.
   virtual std::uint32_t commit(std::uint32_t /*offset*/, std::uint32_t count) { return count; }
+  // A client's daemon has gone without an outcome for these messages. They may have been delivered,
+  // even if the outcome of a later attempt is a refusal.
+  virtual void on_unconfirmed(std::uint32_t /*offset*/, std::uint32_t /*count*/) {}
   // Whether all of its messages were cancelled.
   virtual bool is_cancelled() const { return false; }
 };

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 
 control::Answer joined(std::optional<std::uint64_t> position = {}) {
   control::Answer answer;
-  answer.mutable_joined()->set_takes_work_back(true);
+  answer.mutable_joined();
   if (position) answer.mutable_position()->set_sequence(*position);
   return answer;
 }
@@ -32,9 +32,9 @@ control::Answer message(std::uint64_t position) {
   return answer;
 }
 
-control::Status status(const char* state, std::uint64_t incarnation) {
-  control::Status made;
-  made.set_state(state);
+control::Greeting greeting(NodeState state, std::uint64_t incarnation) {
+  control::Greeting made;
+  made.set_state(static_cast<std::uint32_t>(state));
   made.mutable_self()->set_incarnation(incarnation);
   return made;
 }
@@ -72,8 +72,8 @@ TEST(ReconnectWindow, gives_a_joining_daemon_more_time_once) {
   ReconnectWindow window(5s);
   window.begin(Failure("gone"), start);
   EXPECT_EQ(window.deadline(), start + 5s);
-  EXPECT_FALSE(window.accepts(status("joining", 1), DaemonService::groups, start + 1s));
-  EXPECT_TRUE(window.accepts(status("joining", 1), DaemonService::queues, start + 9s));
+  EXPECT_FALSE(window.accepts(greeting(NodeState::joining, 1), DaemonService::groups, start + 1s));
+  EXPECT_TRUE(window.accepts(greeting(NodeState::joining, 1), DaemonService::queues, start + 9s));
   EXPECT_EQ(window.deadline(), start + 31s);
 }
 
@@ -82,12 +82,12 @@ TEST(ReconnectWindow, avoids_a_daemon_that_hangs_up_at_once_and_limits_retries) 
   const Failure temporary("late", static_cast<unsigned>(errc::timed_out));
   ReconnectWindow window(5s);
   EXPECT_FALSE(window.may_retry(temporary, start));
-  window.reconnected(status("active", 1), start);
+  window.reconnected(greeting(NodeState::active, 1), start);
   EXPECT_TRUE(window.may_retry(temporary, start + 4s));
   EXPECT_FALSE(window.may_retry(temporary, start + 5s));
   window.begin(Failure("gone"), start + 10ms);
-  EXPECT_FALSE(window.accepts(status("active", 1), DaemonService::groups, start + 2s));
-  EXPECT_TRUE(window.accepts(status("active", 2), DaemonService::groups, start + 2s));
+  EXPECT_FALSE(window.accepts(greeting(NodeState::active, 1), DaemonService::groups, start + 2s));
+  EXPECT_TRUE(window.accepts(greeting(NodeState::active, 2), DaemonService::groups, start + 2s));
 }
 
 TEST(CommitTracker, sends_the_latest_position_until_it_is_stored) {
@@ -147,7 +147,10 @@ TEST(PublishPipeline, keeps_what_is_retried_or_unanswered_and_settles_the_rest_o
   feed(answer, true);
   EXPECT_EQ(pipeline.first_waiting(), 13U);
   EXPECT_FALSE(pipeline.window().has_room());
-  pipeline.on_disconnected();
+  std::map<std::uint64_t, std::uint32_t> unconfirmed;
+  pipeline.on_disconnected(
+      [&](std::uint64_t number, std::uint32_t count) { unconfirmed[number] = count; });
+  EXPECT_EQ(unconfirmed, (decltype(unconfirmed){{11, 1}}));
   std::string resent;
   while (pipeline.has_waiting() && pipeline.window().has_room()) {
     const auto [number, batch] = pipeline.take_waiting(false);

@@ -18,7 +18,7 @@ int run_call(Context& context, const CallCommand& command) {
     if (!parameters.emplace(parameter.substr(0, equals), parameter.substr(equals + 1)).second)
       throw UsageError("call: --set gives a parameter twice");
   }
-  const auto group = command.group.empty() ? wire::GroupName() : group_of(context, command.group);
+  const auto group = command.group.empty() ? GroupName() : group_of(context, command.group);
   print_json(call_verb(context, command.verb, group, command.token, parameters));
   return 0;
 }

@@ -6,16 +6,16 @@ namespace {
 
 int run_shutdown(Context& context) {
   Client& client = context.client;
-  const Client::Deadline deadline = context.deadline();
-  const auto status =
-      client.ask<control::Status>(control::request(&control::Request::mutable_status), deadline);
-  client.expect_hangup();
-  client.ask<control::Done>(control::request(&control::Request::mutable_shutdown), deadline);
-  client.run([&client] { return client.hung_up(); }, deadline);
-  if (!client.hung_up())
-    throw Failure(fmt::format("{} is shutting down, but did not exit before the timeout",
-                              status.self().name()));
-  context.report({{"stopped", status.self().name()}}, status.self().name() + " has stopped\n");
+  const std::string name = client.daemon().self().name();
+  std::optional<control::AnswerEnvelope> answer;
+  client.start(control::request(&control::Request::mutable_shutdown),
+               [&answer](const control::AnswerEnvelope& given, bool) { answer = given; });
+  const auto is_over = [&] { return answer && (answer->header.has_failure() || client.hung_up()); };
+  if (!client.run(is_over, context.deadline()))
+    throw Failure(answer ? name + " is shutting down, but did not exit before the timeout"
+                         : "timed out: try a longer --timeout");
+  throw_if_failure(*answer);
+  context.report({{"stopped", name}}, name + " has stopped\n");
   return 0;
 }
 

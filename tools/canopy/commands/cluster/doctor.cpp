@@ -1,11 +1,8 @@
 // `canopy doctor`: prints the daemon's diagnosis.
-#include <algorithm>
-
-#include <boost/json/array.hpp>
-
 #include "canopy/command.hpp"
 #include "canopy/output/output.hpp"
 #include "common/progress_bar.hpp"
+#include "node/client/verb_results.hpp"
 
 namespace canopy::tools {
 namespace {
@@ -14,43 +11,25 @@ struct DoctorCommand {
   bool strict = false;
 };
 
-control::Diagnosis request_diagnosis(Context& context) {
+boost::json::object request_diagnosis(const Context& context) {
   ProgressBar progress;
   progress.show("checking peers", 0);
-  return context.ask<control::Diagnosis>(control::request(&control::Request::mutable_diagnose));
-}
-
-void print_diagnosis_json(const control::Diagnosis& diagnosis, bool healthy) {
-  boost::json::array findings;
-  for (const control::Finding& finding : diagnosis.findings()) {
-    boost::json::object object{{"check", finding.check()}, {"severity", finding.severity()}};
-    put_bytes(object, "message", finding.message());
-    object["remedy"] = finding.remedy();
-    findings.push_back(std::move(object));
-  }
-  print_json({{"ok", healthy}, {"findings", std::move(findings)}});
-}
-
-void print_diagnosis(const control::Diagnosis& diagnosis) {
-  for (const control::Finding& finding : diagnosis.findings()) {
-    print_line(escaped(
-        fmt::format("{:9}{:13}{}", finding.severity(), finding.check(), finding.message())));
-    if (!finding.remedy().empty())
-      print_line(escaped(fmt::format("{:22}{}", "", finding.remedy())));
-  }
+  return call_verb(context, "doctor", {}, {});
 }
 
 int run_doctor(Context& context, const DoctorCommand& command) {
-  const control::Diagnosis diagnosis = request_diagnosis(context);
-  const bool healthy = std::all_of(diagnosis.findings().begin(), diagnosis.findings().end(),
-                                   [&](const control::Finding& finding) {
-                                     return finding.severity() == "ok" ||
-                                            (finding.severity() == "warning" && !command.strict);
-                                   });
-  if (context.json)
-    print_diagnosis_json(diagnosis, healthy);
-  else
-    print_diagnosis(diagnosis);
+  const boost::json::object diagnosis = request_diagnosis(context);
+  bool healthy = true;
+  std::string text;
+  for (const Finding& finding : client::findings_in(diagnosis)) {
+    healthy &= finding.severity == Finding::Severity::ok ||
+               (finding.severity == Finding::Severity::warning && !command.strict);
+    text += escaped(fmt::format("{:9}{:13}{}", to_string(finding.severity), finding.check,
+                                finding.message)) +
+            '\n';
+    if (!finding.remedy.empty()) text += escaped(fmt::format("{:22}{}", "", finding.remedy)) + '\n';
+  }
+  context.report({{"ok", healthy}, {"findings", diagnosis.at("findings")}}, text);
   return healthy ? 0 : 1;
 }
 

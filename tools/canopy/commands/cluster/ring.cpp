@@ -18,11 +18,12 @@ constexpr auto walk_pause = std::chrono::milliseconds(250);
 
 // A walk finds no way on past peers that are dead, but which those before them do not
 // know to be so. They will soon: so it is begun again while there is time.
-control::Ring walk(Context& context, const Client::Deadline& deadline) {
+Ring walk(Context& context) {
+  const Client::Deadline deadline = context.deadline();
   for (;;) {
     try {
-      return context.client.ask<control::Ring>(control::request(&control::Request::mutable_ring),
-                                               deadline);
+      const auto left = std::chrono::ceil<Duration>(*deadline - Client::Clock::now());
+      return Context{context.client, context.json, left}.ask<Ring>(client::ring);
     } catch (const Failure& failure) {
       if (!failure.is(errc::timed_out)) throw;
       if (std::chrono::steady_clock::now() + walk_pause >= *deadline) {
@@ -56,30 +57,25 @@ int forget_peers(Context& context, const std::vector<std::string>& names) {
 
 int run_ring(Context& context, const RingCommand& command) {
   if (!command.forget.empty()) return forget_peers(context, command.forget);
-  const Client::Deadline deadline = context.deadline();
-  const std::string self =
-      context.client
-          .ask<control::Status>(control::request(&control::Request::mutable_status), deadline)
-          .self()
-          .id();
-  const control::Ring ring = walk(context, deadline);
+  const Key self = client::value_of(context.client.daemon().self()).id;
+  const Ring ring = walk(context);
   if (context.json) {
     json::array peers;
-    for (const control::Peer& peer : ring.peers()) {
+    for (const PeerInfo& peer : ring.peers) {
       json::object object = to_json(peer);
-      object["self"] = peer.id() == self;
+      object["self"] = peer.id == self;
       peers.push_back(std::move(object));
     }
-    print_json({{"complete", ring.complete()}, {"peers", std::move(peers)}});
+    print_json({{"complete", ring.complete}, {"peers", std::move(peers)}});
   } else {
     std::vector<std::vector<std::string>> rows{{"", "ID", "NAME", "ADDRESS", "ZONE"}};
-    for (const control::Peer& peer : ring.peers()) {
-      rows.push_back({peer.id() == self ? "*" : "", short_id(peer.id()), peer.name(),
-                      first_address(peer), or_dash(peer.zone())});
+    for (const PeerInfo& peer : ring.peers) {
+      rows.push_back({peer.id == self ? "*" : "", short_id(peer.id), peer.name, first_address(peer),
+                      or_dash(peer.zone)});
     }
     print(table(rows));
   }
-  if (!ring.complete())
+  if (!ring.complete)
     complain("not every peer answered, so some may be missing: try again in a moment");
   return 0;
 }

@@ -14,40 +14,38 @@ struct RouteCommand {
   std::optional<std::string> group;  // the key is the group's id
 };
 
-Id key_of(Context& context, const RouteCommand& command) {
-  if (!command.key.empty()) return Id::from_hex(command.key).value();
-  if (command.name) return Id::hash_of(*command.name);
+Key key_of(const Context& context, const RouteCommand& command) {
+  if (!command.key.empty()) return Key::from_hex(command.key).value();
+  if (command.name) return Key::of(*command.name);
   return id_of(group_of(context, *command.group));
 }
 
-void print_route(const control::Route& route) {
-  print_line(fmt::format("key {}", to_hex(route.key())));
-  print_line(fmt::format("{}  {}  {}{}", short_id(route.self().id()), route.self().name(),
-                         first_address(route.self()),
-                         route.hops().empty() ? "  root (this daemon itself)" : ""));
+void print_route(const PeerInfo& self, const Route& route) {
+  print_line(fmt::format("key {}", route.key.to_hex()));
+  print_line(fmt::format("{}  {}  {}{}", short_id(self.id), self.name, first_address(self),
+                         route.hops.empty() ? "  root (this daemon itself)" : ""));
   std::string indent;
-  for (int i = 0; i < route.hops().size(); ++i, indent += "   ") {
-    const control::Peer& hop = route.hops()[i];
-    print_line(fmt::format("{}└─ {}  {}  {}{}", indent, short_id(hop.id()), hop.name(),
-                           first_address(hop), i + 1 == route.hops().size() ? "  root" : ""));
+  for (const PeerInfo& hop : route.hops) {
+    print_line(fmt::format("{}└─ {}  {}  {}{}", indent, short_id(hop.id), hop.name,
+                           first_address(hop), &hop == &route.hops.back() ? "  root" : ""));
+    indent += "   ";
   }
 }
 
 int run_route(Context& context, const RouteCommand& command) {
-  const Id key = key_of(context, command);
-  const auto route = context.ask<control::Route>(
-      control::request(&control::Request::mutable_route, control::to_proto(key)));
+  const auto route = context.ask<Route>(client::route, key_of(context, command));
+  const PeerInfo self = client::value_of(context.client.daemon().self());
   if (!context.json) {
-    print_route(route);
+    print_route(self, route);
     return 0;
   }
   json::array hops;
-  for (const control::Peer& hop : route.hops()) hops.push_back(to_json(hop));
+  for (const PeerInfo& hop : route.hops) hops.push_back(to_json(hop));
   json::object object;
-  object["key"] = key.to_hex();
-  object["self"] = to_json(route.self());
+  object["key"] = route.key.to_hex();
+  object["self"] = to_json(self);
   object["hops"] = std::move(hops);
-  object["root"] = to_json(route.hops().empty() ? route.self() : *route.hops().rbegin());
+  object["root"] = to_json(route.hops.empty() ? self : route.hops.back());
   print_json(object);
   return 0;
 }

@@ -90,16 +90,7 @@ int run_top(Context& context, const TopCommand& command) {
   json::object parameters{{"limit", command.limit},
                           {"window_ms", command.interval / std::chrono::milliseconds(1)}};
   if (!command.pattern.empty()) parameters["pattern"] = command.pattern;
-  const auto measure = [&] {
-    try {
-      return call_verb(context, "top", {}, command.token, parameters);
-    } catch (const Failure& failure) {
-      // The parameters have been checked, so it is the verb that the daemon refuses.
-      if (!failure.is(errc::unsupported)) throw;
-      throw Failure("the daemon is of a release before 0.4.0, which cannot measure traffic",
-                    failure);
-    }
-  };
+  const auto measure = [&] { return call_verb(context, "top", {}, command.token, parameters); };
   const auto show = [&](const json::object& traffic, std::string_view before) {
     context.json ? print_json(traffic)
                  : print(std::string(before) + fitted_text(traffic, on_screen));

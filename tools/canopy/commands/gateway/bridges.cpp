@@ -10,7 +10,9 @@
 #include "canopy/daemon/queue_client.hpp"
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/reports.hpp"
 #include "canopy/output/values.hpp"
+#include "node/client/verb_results.hpp"
 
 namespace canopy::tools {
 
@@ -27,25 +29,18 @@ struct BridgeCommand {
   bool force = false;
 };
 
-json::object bridge_json(const control::Bridge& bridge) {
-  json::object object;
-  put_group(object, from_proto(bridge.group()));
-  object["queue"] = bridge.queue();
-  if (!bridge.filter().empty()) object["filter"] = bridge.filter();
-  object["url"] = bridge.queue_url();
-  object["joined"] = bridge.joined();
-  if (!bridge.problem().empty()) object["problem"] = bridge.problem();
-  if (bridge.by_key()) object["by_key"] = true;
-  object["backlog"] = bridge.backlog();
-  object["sent"] = bridge.counts().sent();
-  object["duplicates"] = bridge.counts().duplicates();
-  object["late"] = bridge.counts().late();
-  object["unseen"] = bridge.counts().unseen();
-  object["lost"] = bridge.counts().lost();
-  object["refused"] = bridge.counts().refused();
-  object["encoded"] = bridge.counts().encoded();
-  object["headers_left_out"] = bridge.counts().headers_left_out();
+// As the daemon describes it, with the group's creator, and without what does not apply.
+json::object bridge_json(const Context& context, const json::value& bridge) {
+  json::object object = bridge.as_object();
+  put_group(object, client::group_in(cluster_name(context), bridge));
+  for (const char* text : {"filter", "problem"})
+    if (object.at(text).as_string().empty()) object.erase(text);
+  if (!object.at("by_key").as_bool()) object.erase("by_key");
   return object;
+}
+
+std::string text_in(const json::value& bridge, const char* name) {
+  return std::string(bridge.at(name).as_string());
 }
 
 std::string with_filter(const std::string& group, const std::string& filter) {
@@ -78,80 +73,62 @@ std::string with_filter(const std::string& group, const std::string& filter) {
   }
 }
 
-template <class Answer>
-Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*verb)(),
-                     const BridgeCommand& command, const std::string& token = {}) {
-  const std::string& group = command.group;
-  const std::string& queue = command.queue;
-  const std::string& filter = command.filter;
-  if (!filter.empty()) context.client.require_log_labels("--filter", context.deadline());
-  control::BridgeName name;
-  name.set_filter(filter);
-  name.set_by_key(command.by_key);
-  name.set_force(command.force);
-  *name.mutable_group() = control::to_proto(parse_group(group));
-  name.set_queue(queue);
-  auto request = control::request(verb, std::move(name));
-  request.header.set_group_token(token);
+json::object call_for_bridge(const Context& context, const char* verb, const BridgeCommand& command,
+                             json::object parameters, const std::string& token = {}) {
+  require_utf8("the queue", command.queue);
+  parameters["queue"] = command.queue;
+  parameters["filter"] = command.filter;
   try {
-    return context.ask<Answer>(std::move(request));
+    return call_verb(context, verb, parse_group(command.group), token, parameters);
   } catch (const Failure& failure) {
-    throw_of_bridge(failure, with_filter(group, filter), queue);
+    throw_of_bridge(failure, with_filter(command.group, command.filter), command.queue);
   }
 }
 
-std::string state_of(const control::Bridge& bridge) {
-  if (!bridge.problem().empty()) return bridge.problem();
-  return bridge.joined() ? "joined" : "joining";
+std::string state_of(const json::value& bridge) {
+  if (std::string problem = text_in(bridge, "problem"); !problem.empty()) return problem;
+  return bridge.at("joined").as_bool() ? "joined" : "joining";
 }
 
-std::string bridges_table(const control::Bridges& all, const std::string& cluster) {
-  std::vector<std::vector<std::string>> rows{{"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE",
-                                              "UNSEEN", "LOST", "REFUSED", "BACKLOG", "STATE"}};
-  for (const control::Bridge& bridge : all.bridges()) {
-    const control::BridgeCounts& counts = bridge.counts();
+std::string bridges_table(const json::array& bridges) {
+  std::vector<std::vector<std::string>> rows{
+      {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "LOST", "REFUSED", "BACKLOG", "STATE"}};
+  for (const json::value& bridge : bridges) {
     // A name alone means the daemon's region, also to `bridge remove`.
-    const std::string& queue =
-        names_region(bridge.queue_url()) ? bridge.queue_url() : bridge.queue();
-    rows.push_back({with_filter(display_name(from_proto(bridge.group()), cluster), bridge.filter()),
-                    queue, std::to_string(counts.sent()), std::to_string(counts.duplicates()),
-                    std::to_string(counts.late()), std::to_string(counts.unseen()),
-                    std::to_string(counts.lost()), std::to_string(counts.refused()),
-                    std::to_string(bridge.backlog()), state_of(bridge)});
+    std::vector<std::string> cells{
+        with_filter(text_in(bridge, "group"), text_in(bridge, "filter")),
+        text_in(bridge, names_region(text_in(bridge, "url")) ? "url" : "queue")};
+    for (const char* count : {"sent", "duplicates", "late", "lost", "refused", "backlog"})
+      cells.push_back(std::to_string(listed_number(bridge, count)));
+    cells.push_back(state_of(bridge));
+    rows.push_back(std::move(cells));
   }
   return table(rows);
 }
 
 int run_bridge_add(Context& context, const BridgeCommand& command) {
-  require_utf8("the queue", command.queue);
-  if (command.by_key && !context.client.version(context.deadline()).bridge_keys())
-    throw Failure("this daemon does not support --by-key: upgrade canopyd");
   const std::string token(
       context.client.address().server ? trim_blanks(presented_token(command.token_file)) : "");
-  const auto added = ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge,
-                                                     command, token);
-  if (added.bridges().empty())
-    throw Failure(
-        "unexpected response from the daemon: check that canopy and canopyd have the same version");
-  const control::Bridge& bridge = added.bridges(0);
-  if (command.by_key && !bridge.by_key())
+  const json::value bridge =
+      call_for_bridge(context, "add-bridge", command, {{"by_key", command.by_key}}, token);
+  if (command.by_key && !bridge.at("by_key").as_bool())
     throw Failure(
         "this bridge exists without --by-key: remove it with `canopy bridge remove` first");
-  context.report(bridge_json(bridge),
-                 fmt::format("bridged {} to {}\n", command.group, bridge.queue_url()));
-  tell_of_another_host(command.queue, bridge.queue_url());
+  const std::string url = text_in(bridge, "url");
+  context.report(bridge_json(context, bridge),
+                 fmt::format("bridged {} to {}\n", command.group, url));
+  tell_of_another_host(command.queue, url);
   warn_of_idle_filter(context, command.group, {}, command.filter);
-  if (!bridge.joined())
+  if (!bridge.at("joined").as_bool())
     complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}", command.group,
                          state_of(bridge)));
-  else if (!bridge.problem().empty())
-    complain(fmt::format("{}: {}", command.group, bridge.problem()));
+  else if (const std::string problem = text_in(bridge, "problem"); !problem.empty())
+    complain(fmt::format("{}: {}", command.group, problem));
   return 0;
 }
 
 int run_bridge_remove(Context& context, const BridgeCommand& command) {
-  require_utf8("the queue", command.queue);
-  ask_of_bridge<control::Done>(context, &control::Request::mutable_remove_bridge, command);
+  call_for_bridge(context, "remove-bridge", command, {{"force", command.force}});
   const std::string queue = name_of(command.queue);
   context.report({{"removed", json::object{{"group", command.group}, {"queue", queue}}}},
                  fmt::format("removed the bridge from {} to {}\n", command.group, queue));
@@ -159,12 +136,10 @@ int run_bridge_remove(Context& context, const BridgeCommand& command) {
 }
 
 int run_bridge_list(Context& context) {
-  const std::string cluster = cluster_name(context);
-  const auto all =
-      context.ask<control::Bridges>(control::request(&control::Request::mutable_bridges));
+  const json::array bridges = call_verb(context, "bridges", {}, {}).at("bridges").as_array();
   json::array list;
-  for (const control::Bridge& bridge : all.bridges()) list.push_back(bridge_json(bridge));
-  context.report({{"bridges", list}}, bridges_table(all, cluster));
+  for (const json::value& bridge : bridges) list.push_back(bridge_json(context, bridge));
+  context.report({{"bridges", list}}, bridges_table(bridges));
   return 0;
 }
 
@@ -223,8 +198,6 @@ void declare_bridge_list(Command& command) {
       "SENT        messages written to the queue\n"
       "DUPLICATES  repeated messages that were discarded\n"
       "LATE        messages discarded because they were too old to check for duplicates\n"
-      "UNSEEN      gaps in publishers' sequence numbers. Includes messages sent to other groups,\n"
-      "            so it is not a count of losses.\n"
       "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
       "            A loss of unknown size counts as 1. Alert on this counter.\n"
       "REFUSED     payloads above the queue's MaximumMessageSize; the daemon's log names them\n"

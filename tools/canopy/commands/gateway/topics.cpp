@@ -136,8 +136,6 @@ class TopicCommands {
     try {
       return client_.ask("SNS." + action, parameters);
     } catch (const Failure& failure) {
-      if (failure.queue_code() == "UnknownOperationException")
-        throw Failure("this daemon has no topics: upgrade canopyd", failure);
       // SNS has one code for every invalid parameter, so only the text tells them apart.
       if (std::string_view(failure.what()).find("Message too long") != std::string_view::npos)
         throw Failure(

@@ -13,7 +13,6 @@
 #include "canopy/output/output.hpp"
 #include "canopy/output/reports.hpp"
 #include "canopy/output/values.hpp"
-#include "clients/control/control_values.hpp"
 #include "node/convert/access_text.hpp"
 #include "overlay/peer/common/values.hpp"
 
@@ -63,9 +62,8 @@ const char* const who_footer =
 constexpr int tries_max = 5;  // when others change the list at the same time
 
 // Without a list, a change begins with what holds: everybody may everything.
-AccessList list_of(const control::Access& access) {
-  return access.has_access() ? node::to_access_list(access.access())
-                             : AccessList{{}, {}, {.everybody = true}};
+AccessList list_of(const GroupDefinition& group) {
+  return group.access.value_or(AccessList{{}, {}, {.everybody = true}});
 }
 
 json::value grant_json(const Grant& grant) {
@@ -84,38 +82,20 @@ json::value grant_json(const Grant& grant) {
 
 // Of the group's creator, and of the peers that are in the ring or are known to have left it. A
 // peer's id is the hash of its name.
-std::map<Id, std::string> peer_names(Context& context, const control::Access& access,
-                                     const std::string& token) {
+std::map<Id, std::string> peer_names(const Context& context, const GroupDefinition& group) {
   std::map<Id, std::string> names;
   const auto learn = [&names](std::string_view name) { names[Id::hash_of(name)] = name; };
-  const auto knows_all = [&names, list = list_of(access)] {
-    for (const Grant* grant : {&list.publish, &list.join, &list.manage})
-      for (const Key& peer : grant->peers)
-        if (!names.contains(node::to_id(peer))) return false;
-    return true;
-  };
-  const std::function<void()> sources[] = {
-      [&] {
-        const json::object group = call_verb(context, "access", from_proto(access.group()), token);
-        if (const json::value* name = group.if_contains("created_by")) learn(name->as_string());
-      },
-      [&] {
-        const json::object ring = call_verb(context, "ring", {}, {});
-        for (const char* part : {"peers", "gone"})
-          if (const json::value* peers = ring.if_contains(part))
-            for (const json::value& peer : peers->as_array()) learn(peer.at("name").as_string());
-      },
-      [&] {  // for a daemon that has no verbs
-        const auto ring =
-            context.ask<control::Ring>(control::request(&control::Request::mutable_ring));
-        for (const control::Peer& peer : ring.peers()) learn(peer.name());
-      }};
-  for (const auto& source : sources) {
-    try {
-      if (!knows_all()) source();
-    } catch (const Failure& failure) {  // ids do, too
-      if (failure.is(errc::timed_out)) break;
-    }
+  learn(group.created_by);
+  bool knows_all = true;
+  const AccessList list = list_of(group);
+  for (const Grant* grant : {&list.publish, &list.join, &list.manage})
+    for (const Key& peer : grant->peers) knows_all &= names.contains(node::to_id(peer));
+  if (knows_all) return names;
+  try {
+    const json::object ring = call_verb(context, "ring", {}, {});
+    for (const char* part : {"peers", "gone"})
+      for (const json::value& peer : ring.at(part).as_array()) learn(peer.at("name").as_string());
+  } catch (const Failure&) {  // ids do, too
   }
   return names;
 }
@@ -133,24 +113,23 @@ std::string readable(const Grant& grant, const std::map<Id, std::string>& names)
   return others.peers.empty() && others.tokens.empty() ? text : text + ", " + to_text(others);
 }
 
-void show(Context& context, const control::Access& access, const std::string& cluster,
-          const std::string& token) {
+void show(const Context& context, const GroupDefinition& access) {
   const AccessList list = list_of(access);
   if (context.json) {
     json::object object;
-    put_group(object, from_proto(access.group()));
-    object["group_id"] = to_hex(access.group_id());
-    object["mode"] = text_of(control::mode_of(access.mode()));
-    object["created"] = access.created();
+    put_group(object, access.name);
+    object["group_id"] = access.id.to_hex();
+    object["mode"] = to_string(access.mode);
+    object["created"] = access.created;
     object["publish"] = grant_json(list.publish);
     object["join"] = grant_json(list.join);
     object["manage"] = grant_json(list.manage);
     return print_json(object);
   }
-  print_line(fmt::format("{}  {}, {}", display_name(from_proto(access.group()), cluster),
-                         text_of(control::mode_of(access.mode())),
-                         access.created() ? "created" : "not created: open to anyone"));
-  const std::map<Id, std::string> names = peer_names(context, access, token);
+  print_line(fmt::format("{}  {}, {}", access.name.to_string(cluster_name(context)),
+                         to_string(access.mode),
+                         access.created ? "created" : "not created: open to anyone"));
+  const std::map<Id, std::string> names = peer_names(context, access);
   print(table({{"RIGHT", "WHO"},
                {"publish", readable(list.publish, names)},
                {"join", readable(list.join, names)},
@@ -158,18 +137,14 @@ void show(Context& context, const control::Access& access, const std::string& cl
 }
 
 // Made again of the newest list while others change it, too.
-control::Access change(Context& context, const AccessCommand& command,
-                       const wire::GroupName& group) {
+GroupDefinition change(Context& context, const AccessCommand& command, const GroupName& group) {
   for (int tries = 1;; ++tries) {
-    const auto now = access_of(context, group, command.token);
+    const auto now = context.ask<GroupDefinition>(client::access_with, group, command.token);
     AccessList list = list_of(now);
     command.changes.apply(list);
-    auto request =
-        control::group_request(&control::Request::mutable_set_access, group, command.token);
-    request.header.mutable_set_access()->set_version(now.version());
-    *request.header.mutable_set_access()->mutable_access() = node::to_rights(list);
     try {
-      return context.ask<control::Access>(std::move(request));
+      return context.ask<GroupDefinition>(client::set_access, group, now.access_version, list,
+                                          command.token);
     } catch (const Failure& failure) {
       const bool conflict = failure.is(errc::conflict);
       if (!conflict || tries == tries_max) throw;
@@ -177,37 +152,36 @@ control::Access change(Context& context, const AccessCommand& command,
   }
 }
 
-// Warns of each option that an existing group has not taken, and returns their names. A daemon of
-// an earlier version does not report the limits, so none counts as applied.
-json::array report_unapplied(const CreateCommand& command, const control::Done& done) {
+// Warns of each option that an existing group has not taken, and returns their names.
+json::array report_unapplied(const CreateCommand& command, const CreateResult& done) {
   json::array names;
-  if (!done.existed()) return names;
-  const bool known = done.has_retention();
-  const control::Retention& kept = done.retention();
-  if (command.max_age && !(known && std::cmp_equal(command.max_age->count(), kept.age_ms())))
-    names.emplace_back("max_age");
-  if (command.max_size && !(known && *command.max_size == kept.bytes()))
+  if (!done.existed) return names;
+  const bool known = done.retention.has_value();
+  const Retention kept = done.retention.value_or(Retention());
+  if (command.max_age && !(known && *command.max_age == kept.age)) names.emplace_back("max_age");
+  if (command.max_size && !(known && *command.max_size == kept.bytes))
     names.emplace_back("max_size");
   if (!names.empty())
     complain(fmt::format(
         "the group already exists, so it keeps its retention limits{}. The requested ones were not "
         "applied: use `canopy retention`",
-        known ? fmt::format(" (max age {}, max size {})", age_limit_text(kept.age_ms()),
-                            size_limit_text(kept.bytes()))
+        known ? fmt::format(" (max age {}, max size {})",
+                            age_limit_text(static_cast<std::uint64_t>(kept.age.count())),
+                            size_limit_text(kept.bytes))
               : ""));
-  if (!command.access.empty() && done.access_differs()) {
+  if (!command.access.empty() && done.access_differs) {
     names.emplace_back("access");
     complain(
         "the group already exists, so it keeps its access list. The requested one was not "
         "applied: use `canopy access`");
   }
-  if (command.flow && done.flow_differs()) {
+  if (command.flow && done.flow_differs) {
     names.emplace_back("flow");
     complain(
         "the group already exists, so it keeps its --flow setting. The requested one was not "
         "applied: delete the group and create it again");
   }
-  if (done.subjects_differ()) {
+  if (done.subjects_differ) {
     names.emplace_back("subjects");
     complain(
         "the group already exists, so it keeps its subjects. The requested ones were not "
@@ -218,72 +192,60 @@ json::array report_unapplied(const CreateCommand& command, const control::Done& 
 
 int run_create(Context& context, const CreateCommand& command) {
   const std::string cluster = cluster_name(context);
-  const auto mode = static_cast<wire::GroupMode>(command.options.mode);
-  wire::GroupName group = parse_group(command.group);
-  auto request = control::group_request(&control::Request::mutable_create, group, command.token);
-  control::Create& create = *request.header.mutable_create();
-  create.set_mode(static_cast<std::uint32_t>(mode));
-  create.set_ignore_subscribers(command.flow == FlowPolicy::drop);
-  create.mutable_retention()->set_age_ms(
-      static_cast<std::uint64_t>(command.max_age.value_or(Retention().age).count()));
-  create.mutable_retention()->set_bytes(command.max_size.value_or(0));
-  if (!command.options.subjects.empty())
-    context.client.require_log_labels("--subjects", context.deadline());
-  create.mutable_subjects()->Add(command.options.subjects.begin(), command.options.subjects.end());
-  if (!command.access.empty()) {
-    AccessList list;
-    command.access.apply(list);
-    *create.mutable_access() = node::to_rights(list);
-  }
-  const auto done = about(command.group, [&] { return context.ask<control::Done>(request); });
-  if (group.creator.empty()) group.creator = cluster;
+  const GroupName group = group_of(context, command.group);
+  CreateOptions options = command.options;
+  options.token = command.token;
+  command.access.apply(options.access);
+  const auto done = about(command.group, [&] {
+    return context.ask<CreateResult>(client::create_with, group, options);
+  });
   const json::array unapplied = report_unapplied(command, done);
   if (looks_like_pattern(group.name))
     complain(fmt::format("'{}' is taken as a literal name, and matches no other", command.group));
-  const Id id = id_of(group);
+  const Key id = id_of(group);
   if (context.json) {
     json::object object;
     put_group(object, group);
     object["group_id"] = id.to_hex();
-    object["mode"] = text_of(mode);
-    object["existed"] = done.existed();
-    if (done.has_retention()) {
-      object["max_age_ms"] = done.retention().age_ms();
-      object["max_size"] = done.retention().bytes();
+    object["mode"] = to_string(options.mode);
+    object["existed"] = done.existed;
+    if (done.retention) {
+      object["max_age_ms"] = done.retention->age.count();
+      object["max_size"] = done.retention->bytes;
     }
     if (!unapplied.empty()) object["not_applied"] = unapplied;
     print_json(object);
-  } else if (done.existed()) {
+  } else if (done.existed) {
     print_line(fmt::format(
-        "{} was there already ({}), {}{}", display_name(group, cluster), id.to_hex(), text_of(mode),
+        "{} was there already ({}), {}{}", group.to_string(cluster), id.to_hex(),
+        to_string(options.mode),
         command.access.empty() ? "" : "; who may what stays as it is: see canopy access"));
   } else {
-    print_line(fmt::format("created {} ({}), {}", display_name(group, cluster), id.to_hex(),
-                           text_of(mode)));
+    print_line(fmt::format("created {} ({}), {}", group.to_string(cluster), id.to_hex(),
+                           to_string(options.mode)));
   }
   return 0;
 }
 
 int run_access(Context& context, const AccessCommand& command) {
-  const std::string cluster = cluster_name(context);
-  const wire::GroupName group = group_of(context, command.group);
+  const GroupName group = group_of(context, command.group);
   const auto access =
       command.changes.empty()
-          ? about(command.group, [&] { return access_of(context, group, command.token); })
+          ? about(command.group,
+                  [&] {
+                    return context.ask<GroupDefinition>(client::access_with, group, command.token);
+                  })
           : managing(command.group, [&] { return change(context, command, group); });
-  show(context, access, cluster, command.token);
+  show(context, access);
   return 0;
 }
 
 int run_delete(Context& context, const GroupCommand& command) {
   const std::string cluster = cluster_name(context);
-  const wire::GroupName group = group_of(context, command.group);
-  managing(command.group, [&] {
-    return context.ask<control::Done>(
-        control::group_request(&control::Request::mutable_delete_group, group, command.token));
-  });
+  const GroupName group = group_of(context, command.group);
+  managing(command.group, [&] { context.ask<>(client::delete_group, group, command.token); });
   context.report({{"group", group.name}, {"creator", group.creator}, {"deleted", true}},
-                 fmt::format("deleted {}\n", display_name(group, cluster)));
+                 fmt::format("deleted {}\n", group.to_string(cluster)));
   return 0;
 }
 
@@ -371,7 +333,7 @@ void declare_access(Command& command) {
   add_allow_options(command, given.changes);
   add_deny_options(command, given.changes);
   command.check([&] { check_access(given.changes); });
-  add_token(command, given, &control::AccessRights::manage);
+  add_token(command, given, &AccessList::manage);
   command.footer(
       std::string("Without options, prints the list. Changing it needs the right to manage.\n") +
       who_footer);
@@ -383,7 +345,7 @@ const Registration access_entry(Section::groups, 20, "access", declare_access,
 void declare_delete(Command& command) {
   auto& given = command.runs(run_delete);
   add_group(command, given.group);
-  add_token(command, given, &control::AccessRights::manage);
+  add_token(command, given, &AccessList::manage);
   command.footer(
       "Needs the right to manage. The group cannot be joined until it is created again.");
 }

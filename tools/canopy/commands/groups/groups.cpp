@@ -7,6 +7,7 @@
 #include "canopy/output/output.hpp"
 #include "canopy/output/reports.hpp"
 #include "canopy/output/values.hpp"
+#include "node/client/verb_results.hpp"
 
 namespace canopy::tools {
 namespace {
@@ -106,53 +107,33 @@ int list_all_groups(Context& context, const GroupsCommand& command) {
   return report_missing(list);
 }
 
-json::object group_json(const control::Group& group) {
-  json::object object;
-  put_group(object, from_proto(group.name()));
-  object["id"] = to_hex(group.id());
-  object["root"] = group.root();
-  object["member"] = group.member();
-  object["attached"] = group.attached();
-  object["mode"] = text_of(control::mode_of(group.mode()));
-  if (group.has_parent())
-    object["parent"] = to_json(group.parent());
-  else
-    object["parent"] = nullptr;
-  object["depth"] = group.depth();
-  object["children"] = group.children();
-  object["subscriptions"] = group.subscriptions();
-  return object;
-}
-
-std::string role_of(const control::Group& group) {
-  std::string role;
-  const auto add = [&role](const char* word) {
-    role += (role.empty() ? "" : ", ") + std::string(word);
-  };
-  if (group.root()) add("root");
-  if (group.member()) add("member");
-  if (!group.root() && !group.member()) add("forwarder");
-  if (!group.attached()) add("looking for a parent");
-  return role;
+std::string role_of(const json::value& group) {
+  std::vector<const char*> roles;
+  if (group.at("root").as_bool()) roles.push_back("root");
+  if (group.at("member").as_bool()) roles.push_back("member");
+  if (roles.empty()) roles.push_back("forwarder");
+  if (!group.at("attached").as_bool()) roles.push_back("looking for a parent");
+  return fmt::to_string(fmt::join(roles, ", "));
 }
 
 int run_groups(Context& context, const GroupsCommand& command) {
   if (command.all) return list_all_groups(context, command);
-  const std::string cluster = cluster_name(context);
-  const auto groups =
-      context.ask<control::Groups>(control::request(&control::Request::mutable_groups));
-  json::array list;
+  json::object list =
+      call_verb(context, "groups", {}, {},
+                {{"prefix", command.prefix}, {"limit", control::listed_groups_max}});
   std::vector<std::vector<std::string>> rows{{"GROUP", "ID", "MODE", "ROLE", "PARENT", "CHILDREN"}};
-  for (const control::Group& group : groups.groups()) {
-    if (!from_proto(group.name()).name.starts_with(command.prefix)) continue;
-    list.push_back(group_json(group));
-    rows.push_back({display_name(from_proto(group.name()), cluster), short_id(group.id()),
-                    text_of(control::mode_of(group.mode())), role_of(group),
-                    group.has_parent() ? group.parent().name() : "-",
-                    std::to_string(group.children())});
+  for (json::value& group : list.at("groups").as_array()) {
+    const json::value& parent = group.at("parent");
+    rows.push_back({listed_text(group, "group"),
+                    listed_text(group, "id").substr(0, short_id_digits), listed_text(group, "mode"),
+                    role_of(group), parent.is_null() ? "-" : listed_text(parent, "name"),
+                    std::to_string(listed_number(group, "children"))});
+    put_group(group.as_object(), client::group_in(cluster_name(context), group));
   }
-  context.report({{"groups", list}}, table(rows));
-  return 0;
+  context.report(list, table(rows));
+  if (list.at("complete").as_bool()) return 0;
+  complain("the daemon has more groups than it lists: give a longer prefix");
+  return 1;
 }
 
 void declare_groups(Command& command) {

@@ -16,33 +16,32 @@ struct MembersCommand : GroupCommand {
 
 constexpr auto watch_interval = std::chrono::seconds(1);
 
-void print_count(const Context& context, const control::MemberCount& count) {
-  if (!context.json) return print_line(member_count_text(count.members(), count.complete()));
-  json::object object;
-  put_group(object, from_proto(count.group()));
-  object["members"] = count.members();
-  object["complete"] = count.complete();
-  print_json(object);
+MemberCount count_members(const Context& context, const MembersCommand& command) {
+  return about(command.group, [&] {
+    return context.ask<MemberCount>(client::member_count, group_of(context, command.group),
+                                    command.token);
+  });
 }
 
-control::MemberCount ask_for_count(Context& context, const std::string& group,
-                                   const control::RequestEnvelope& question) {
-  return about(group, [&] { return context.ask<control::MemberCount>(question); });
+void print_count(const Context& context, const MembersCommand& command, const MemberCount& count) {
+  json::object object{{"members", count.members}, {"complete", count.complete}};
+  put_group(object, group_of(context, command.group));
+  context.report(object, member_count_text(count.members, count.complete) + '\n');
 }
 
 // Until a signal comes, or the time is over.
-int watch(Context& context, const std::string& group, const control::RequestEnvelope& question) {
+int watch(Context& context, const MembersCommand& command) {
   Client& client = context.client;
   Client::Deadline end;
   if (context.timeout) end = std::chrono::steady_clock::now() + *context.timeout;
   const StopSignals signals(client.io());
-  std::optional<control::MemberCount> shown;
+  std::optional<MemberCount> shown;
   while (true) {
-    const auto count = context.client.retry(
-        DaemonService::groups, [&] { return ask_for_count(context, group, question); },
-        stop_requested, end);
-    if (!shown || count.members() != shown->members() || count.complete() != shown->complete())
-      print_count(context, count);
+    const auto count = client.retry(
+        DaemonService::groups, [&] { return count_members(context, command); }, stop_requested,
+        end);
+    if (!shown || count.members != shown->members || count.complete != shown->complete)
+      print_count(context, command, count);
     shown = count;
     const auto next = std::chrono::steady_clock::now() + watch_interval;
     client.run([&] { return stop_requested() || client.hung_up(); },
@@ -52,10 +51,8 @@ int watch(Context& context, const std::string& group, const control::RequestEnve
 }
 
 int run_members(Context& context, const MembersCommand& command) {
-  const auto question = control::group_request(&control::Request::mutable_members,
-                                               group_of(context, command.group), command.token);
-  if (command.watch) return watch(context, command.group, question);
-  print_count(context, ask_for_count(context, command.group, question));
+  if (command.watch) return watch(context, command);
+  print_count(context, command, count_members(context, command));
   return 0;
 }
 

@@ -26,7 +26,7 @@ cli::Check pass_on(json::object& parameters, const char* name, Accepts accepts,
 }
 
 json::object run_verb(Context& context, const RetentionCommand& command, const char* verb) {
-  const wire::GroupName group = group_of(context, command.group);
+  const GroupName group = group_of(context, command.group);
   const json::object answer = managing(command.group, [&] {
     return call_verb(context, verb, group, command.token, command.parameters);
   });

@@ -21,11 +21,11 @@ std::string not_stored(const Failure& cause) {
 
 }  // namespace
 
-void ConsumerPosition::printed(std::uint64_t epoch, std::uint64_t sequence) {
+void ConsumerPosition::printed(const StreamPosition& position) {
   pass_consumed();
   if (marks_.empty() || marks_.back().output_end != output_.appended())
     marks_.push_back({output_.appended(), {}});
-  marks_.back().position = {epoch, sequence};
+  marks_.back().position = position;
   commit_later();
 }
 
@@ -41,8 +41,8 @@ void ConsumerPosition::commit_later() {
     if (error || finishing_) return;
     timer_set_ = false;
     pass_consumed();
-    if (commits_.is_due() && !client_.hung_up()) send();
-    if (!commits_.is_stored() || !marks_.empty()) commit_later();
+    if (!commits_->will_retry()) commits_->store();
+    if (!commits_->is_stored() || !marks_.empty()) commit_later();
   });
 }
 
@@ -51,74 +51,50 @@ void ConsumerPosition::pass_consumed() {
   const std::uint64_t consumed = output_.consumed();
   const std::uint64_t limit = consumed == output_.appended() ? consumed + 1 : consumed;
   for (; !marks_.empty() && marks_.front().output_end < limit; marks_.pop_front())
-    commits_.move_to(marks_.front().position);
+    commits_->move_to(marks_.front().position);
 }
 
-void ConsumerPosition::send() {
-  const StreamPosition reached = commits_.begin();
-  control::StreamPosition& position = *request_.header.mutable_commit()->mutable_position();
-  position.set_epoch(reached.epoch);
-  position.set_sequence(reached.sequence);
-  refusal_.reset();
-  client_.start(request_, [this](const control::AnswerEnvelope& answer, bool) {
-    if (!answer.header.has_failure()) return commits_.succeeded();
-    commits_.failed();
-    const control::Failure& failure = answer.header.failure();
-    refusal_.emplace(failure.text(), failure.error(), failure.cause());
-  });
+void ConsumerPosition::store(const Client::Stop& gives_up) {
+  constexpr std::chrono::milliseconds check_interval{50};
+  commits_->store();
+  const auto is_over = [&] { return commits_->is_stored() || gives_up(); };
+  while (!client_.run(is_over, Client::Clock::now() + check_interval))
+    if (stop_overdue(commit_stop_grace)) break;
+  if (commits_->is_stored()) return;
+  if (commits_->error()) throw to_failure(commits_->error());
+  throw Failure("timed out waiting for the storage", static_cast<unsigned>(errc::timed_out));
 }
 
-void ConsumerPosition::await_answer() {
-  using Clock = std::chrono::steady_clock;
-  const auto deadline = Clock::now() + commit_time_max;
-  const auto answered = [this] { return !commits_.is_in_flight(); };
-  while (!client_.run(answered, Clock::now() + std::chrono::milliseconds(50)))
-    if (Clock::now() >= deadline || stop_overdue(commit_stop_grace))
-      throw Failure("timed out waiting for the storage", static_cast<unsigned>(errc::timed_out));
-}
-
-void ConsumerPosition::store() {
-  const auto gives_up = [] { return stop_overdue(); };
-  while (true) {
-    try {
-      await_answer();
-      if (commits_.is_stored()) return;
-      send();
-      await_answer();
-      if (refusal_) throw Failure(*refusal_);
-      return;
-    } catch (const Failure& failure) {
-      if (!client_.reconnect(failure, DaemonService::groups, gives_up)) throw;
-      on_offline();
-    }
-  }
-}
-
-void ConsumerPosition::processed(std::uint64_t epoch, std::uint64_t sequence,
-                                 Client::Deadline deadline) {
-  commits_.move_to({epoch, sequence});
-  for (bool first = true;; first = false) {
-    try {
-      return store();
-    } catch (const Failure& failure) {
-      // The log has gone back or away. The subscription reports that, and knows where to continue.
-      const auto error = static_cast<errc>(failure.code());
-      if (error == errc::bad_position || error == errc::no_such_group) return;
-      const bool late = deadline && std::chrono::steady_clock::now() >= *deadline;
-      // Without the cause's flags, so that nobody tries to reconnect once more.
-      if (!is_temporary(failure) || stop_requested() || late) throw Failure(not_stored(failure));
-      if (first) complain(fmt::format("cannot commit: {}; trying again", failure.what()));
-      client_.pause();
-    }
+void ConsumerPosition::processed(const StreamPosition& position, Client::Deadline deadline) {
+  commits_->move_to(position);
+  bool has_complained = false;
+  const auto gives_up = [&] {
+    if (!commits_->error()) return false;
+    const bool is_late = deadline && Client::Clock::now() >= *deadline;
+    if (!commits_->will_retry() || stop_requested() || is_late) return true;
+    if (!std::exchange(has_complained, true))
+      complain(fmt::format("cannot commit: {}; trying again", commits_->error().message()));
+    return false;
+  };
+  try {
+    store(gives_up);
+  } catch (const Failure& failure) {
+    // The log has gone back or away. The subscription reports that, and knows where to continue.
+    if (failure.is(errc::bad_position) || failure.is(errc::no_such_group)) return;
+    throw Failure(not_stored(failure));
   }
 }
 
 void ConsumerPosition::finish() {
   finishing_ = true;
   pass_consumed();
+  auto deadline = Client::Clock::now() + commit_time_max;
   try {
-    client_.set_reading(true);
-    store();
+    store([&] {
+      if (!client_.hung_up()) return commits_->error() || Client::Clock::now() >= deadline;
+      deadline = Client::Clock::now() + commit_time_max;  // --reconnect limits an outage
+      return stop_overdue();
+    });
   } catch (const Failure& failure) {
     throw Failure(not_stored(failure), failure);
   }

@@ -7,27 +7,28 @@
 
 #include "canopy/commands/join/subscriber_output.hpp"
 #include "canopy/daemon/client.hpp"
-#include "node/client/connection/commit_tracker.hpp"
+#include "node/client/consumer_commits.hpp"
 
 namespace canopy::tools {
 
 class ConsumerPosition {
  public:
-  // `request` is a Commit without a position.
-  ConsumerPosition(Client& client, const SubscriberOutput& output, control::RequestEnvelope request)
-      : client_(client), output_(output), request_(std::move(request)), timer_(client.io()) {}
+  ConsumerPosition(Client& client, const SubscriberOutput& output, detail::CommitQuery consumer)
+      : client_(client),
+        output_(output),
+        commits_(std::make_shared<client::ConsumerCommits>(client.io(), client.library(),
+                                                           std::move(consumer))),
+        timer_(client.io()) {}
 
   // Everything up to this position has been appended to the output.
-  void printed(std::uint64_t epoch, std::uint64_t sequence);
+  void printed(const StreamPosition& position);
   // Where the message ends that is at this offset of the output, or UINT64_MAX.
   std::uint64_t message_end(std::uint64_t offset) const;
 
   // Everything up to this position has been processed. Returns when that is stored, and waits for
   // the storage until `deadline`. Not from within the client's loop. Throws Failure.
-  void processed(std::uint64_t epoch, std::uint64_t sequence, Client::Deadline deadline);
+  void processed(const StreamPosition& position, Client::Deadline deadline);
 
-  // The client has forgotten its requests.
-  void on_offline() { commits_.failed(); }
   // Commits what the reader has taken. Throws Failure.
   void finish();
 
@@ -39,17 +40,14 @@ class ConsumerPosition {
 
   void commit_later();
   void pass_consumed();
-  void send();
-  void await_answer();
-  void store();
+  // Returns once the position is stored or `gives_up` is true. Throws Failure.
+  void store(const Client::Stop& gives_up);
 
   Client& client_;
   const SubscriberOutput& output_;
-  control::RequestEnvelope request_;
+  const std::shared_ptr<client::ConsumerCommits> commits_;
   boost::asio::steady_timer timer_;
   std::deque<Mark> marks_;  // of the output that the reader has not taken
-  client::CommitTracker commits_;
-  std::optional<Failure> refusal_;  // of the latest commit
   bool timer_set_ = false;
   bool finishing_ = false;
 };

@@ -1,4 +1,4 @@
-// join: subscribes to groups, also after an outage, and passes the answers to JoinDelivery.
+// join: subscribes to groups through the library, and lets JoinDelivery take their events.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -6,19 +6,25 @@
 #include <canopy/pattern.hpp>
 
 #include "base/list_text.hpp"
-#include "canopy/commands/join/busy_reports.hpp"
 #include "canopy/commands/join/join_closing.hpp"
-#include "canopy/commands/join/join_request.hpp"
 #include "canopy/daemon/filter_check.hpp"
 #include "canopy/input/descriptor_watch.hpp"
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
-#include "canopy/output/values.hpp"
 
 namespace canopy::tools {
 namespace {
 
-constexpr std::size_t urgent_notices_max = 1024;  // further ones wait in the backlog
+constexpr std::size_t overtaking_losses_max = 1024;  // further ones keep their place
+// What the daemon sends ahead, in bytes. A remote one needs more to fill a long link. The groups
+// share the first two, but each has its own window of unconfirmed jobs.
+constexpr std::size_t local_window = std::size_t{1} << 20;
+constexpr std::size_t remote_window = std::size_t{16} << 20;
+constexpr std::size_t group_window_min = std::size_t{256} << 10;
+constexpr std::uint32_t local_work_window = 2U << 20;
+constexpr std::uint32_t remote_work_window = 4U << 20;
+// A stopping daemon waits 3 s. A stop that came at the same time has ended the command by now.
+constexpr auto recall_delay_max = stop_grace + std::chrono::milliseconds(300);
 
 class Joining {
  public:
@@ -26,19 +32,17 @@ class Joining {
     // Where nobody reads standard output any more, the groups are left before
     // the next message comes.
     if (output_.works()) output_.wait([this] { state_.stop(JoinStop::output_closed); });
-    if (command_.exec && !command.consumer.empty())
-      committer_.emplace(context.client.uplink().daemons(), context.client.window());
   }
+  ~Joining() { client_.close(); }
 
   int run() {
     if (context_.timeout) join_.deadline = Clock::now() + *context_.timeout;
-    check_daemon(context_, command_);
     for (const std::string& text : command_.groups) {
       warn_of_idle_filter(context_, text, command_.token, command_.filter);
       warn_of_changed_filter(context_, text, command_);
-      add(parse_group(text));
     }
-    if (ReplayEnd::is_by_time(command_) || join_.shares()) watch_clock();
+    client_.survive_outages();
+    for (const std::string& text : command_.groups) add(parse_group(text));
     try {
       if (!follow()) state_.stop(JoinStop::timeout);
     } catch (const OutputClosed&) {
@@ -79,216 +83,156 @@ class Joining {
                               state_.received(), command_.count));
   }
 
-  void add(const wire::GroupName& group) {
-    Membership& member = join_.members.emplace_back(command_);
+  void add(const GroupName& group) {
+    Membership& member = join_.members.emplace_back();
     member.index = join_.members.size() - 1;
     member.group = group;
-    member.work = &join_.work.add_account(join_.shares());
     member.given_creator = group.creator;
-    member.label = display_name(group, "");
-    member.request = std::make_unique<client::ResumingJoin>(
-        context_.client.uplink(),
-        client::ResumingJoin::Hooks{
-            .request = [this, &member] { return next_request(member); },
-            .answered = [this, &member](const auto& answer) { arrive(member, answer); },
-            .retries = [this, &member](const auto& failure) { return retries(member, failure); },
-            .interrupted = [this, &member] { join_.work.interrupted(*member.work); }});
+    member.label = group.to_string();
+    member.subscriber.emplace(client_, group, options(), terms_for(member),
+                              [this, &member](error_code error) { on_joined(member, error); });
     if (command_.consumer.empty()) return;
-    auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
-    commit.header.mutable_commit()->set_consumer(command_.consumer);
-    member.consumer.emplace(committer_ ? *committer_ : context_.client, join_.lines,
-                            std::move(commit));
+    member.consumer.emplace(client_, join_.lines,
+                            detail::CommitQuery{group, command_.consumer, {}, command_.token});
   }
 
-  // Receives across restarts of the daemon. Returns false if the deadline comes first.
+  JoinOptions options() const {
+    JoinOptions options = command_;
+    options.queue_messages_max = options.queue_bytes_max = SIZE_MAX;  // the daemon's bounds apply
+    options.prefetch = 0;                                             // limits() has it
+    options.accept_anycast &= !command_.until;                        // anycasts have no position
+    if (options.name.empty()) options.name = fmt::format("canopy join, pid {}", ::getpid());
+    return options;
+  }
+
+  client::SubscriberTerms terms_for(Membership& member) {
+    const bool is_remote = client_.address().server.has_value();
+    const std::size_t window = (is_remote ? remote_window : local_window) / command_.groups.size();
+    return {.window = static_cast<std::uint32_t>(std::max(window, group_window_min)),
+            .work_window = is_remote ? remote_work_window : local_work_window,
+            .limits = [this] { return limits(); },
+            .jobs = member.report,
+            .recall_delay_max = command_.exec ? recall_delay_max : Duration(),
+            .is_aborting = stop_requested,
+            .takes_loss = std::bind_front(&Joining::takes_loss, this, std::ref(member)),
+            .rejoined = std::bind_front(&Joining::on_rejoined, this, std::ref(member)),
+            .retrying = std::bind_front(&Joining::on_retrying, this, std::ref(member)),
+            .ended = [&member] { member.has_ended = true; }};
+  }
+
+  // Nothing if the command needs no more messages.
+  std::optional<control::SharedLimits> limits() {
+    if (join_.over() || state_.has(JoinStop::loss)) return std::nullopt;
+    control::SharedLimits limits;
+    limits.set_prefetch(command_.prefetch);
+    limits.set_standby(command_.standby);
+    if (command_.count == 0) return limits;
+    std::uint64_t have = state_.received() + (delivery_.is_running_command() ? 1 : 0);
+    for (const Membership& member : join_.members)
+      if (state_.has_joined(member.index)) have += member.subscriber->queue().queued_events();
+    if (have >= command_.count) return std::nullopt;
+    limits.set_messages_max(command_.count - have);
+    return limits;
+  }
+
+  // Returns false if the deadline comes first.
   bool follow() {
-    Client& client = context_.client;
-    client.set_resumer({[this] { return on_offline(); }, [this] { on_online(); }});
-    client.prefer_majority();
-    if (committer_) committer_->prefer_majority();
-    for (Membership& member : join_.members) member.request->start();
-    const auto is_finished = [this] { return join_.finished(); };
-    while (true) {
-      try {
-        return serve();
-      } catch (const Failure& failure) {
-        if (!is_outage(failure)) throw;
-        if (command_.until) drop_deferred();
-        if (client.reconnect(failure, DaemonService::groups, is_finished, join_.deadline)) continue;
-        end_suspended();
-        if (state_.has_active() && !state_.has(JoinStop::output_closed)) throw;
-        return true;
-      }
-    }
-  }
-
-  void end_suspended() {
-    for (Membership& member : join_.members) {
-      if (!member.suspension || !state_.is_active(member.index)) continue;
-      if (!join_.finished()) member.suspension->set_text("the daemon has shut down");
-      delivery_.end(member, *member.suspension);
-    }
-  }
-
-  // Handles answers until the command is over. Returns false if the deadline comes first. Throws
-  // once the daemon has gone and the backlog is done.
-  bool serve() {
-    Client& client = context_.client;
-    const auto has_task = [&] {
-      return join_.over() || join_.work.is_recalled() || delivery_.member_to_end() != nullptr ||
-             (join_.backlog.has_answers() && (!join_.lines.full() || client.hung_up())) ||
-             delivery_.can_report();
+    const auto has_task = [this] {
+      return join_.over() || !join_.ready.empty() || delivery_.can_report_losses() || has_job_news_;
     };
-    while (client.run(has_task, join_.deadline)) {
-      delivery_.report_urgent();
+    while (await(has_task)) {
+      if (std::exchange(has_job_news_, false))
+        for (Membership& member : join_.members) delivery_.report_jobs(member, true);
+      delivery_.report_losses();
       if (join_.over()) return true;
-      if (join_.work.is_recalled()) {
-        delivery_.settle_recall();
-      } else if (Membership* member = delivery_.member_to_end()) {
-        delivery_.find_until(*member);
-      } else if (!join_.lines.full()) {
-        if (!join_.backlog.empty()) delivery_.receive_deferred();
-      } else if (join_.deadline && Clock::now() >= *join_.deadline) {
-        break;
-      } else {  // the answers wait for the output
-        client.io().restart();
-        client.io().run_one_for(std::chrono::milliseconds(50));
+      if (join_.ready.empty()) continue;
+      if (join_.is_output_busy()) {
+        if (join_.deadline && Clock::now() >= *join_.deadline) return false;
+        delivery_.attend();
+        client_.wait_for_event();
+      } else {
+        delivery_.take_turn();
       }
+      if (client_.hung_up()) client_.postpone_giving_up();
     }
     return false;
   }
 
-  // Keeps in touch with the daemon while a command runs.
-  void attend() {
-    join_.work.poll();
-    if (!context_.json) delivery_.report_urgent();  // an event would cut into the command's output
-    if (join_.backlog.urgent().empty()) busy_.ask_for_losses();
-    busy_.report_working();
-  }
-
-  // Wakes serve(), so that the time of --until also ends a group without messages. A worker
-  // whose output is full learns of its losses.
-  void watch_clock() {
-    clock_timer_.expires_after(std::chrono::milliseconds(250));
-    clock_timer_.async_wait([this](boost::system::error_code error) {
-      if (error) return;
-      if (join_.shares() && join_.lines.full() && join_.backlog.urgent().empty())
-        busy_.ask_for_losses();
-      watch_clock();
-    });
-  }
-
-  std::optional<control::Join> next_request(Membership& member) {
-    if (join_.over() || !state_.is_active(member.index)) return std::nullopt;
-    member.suspension.reset();
-    if (!member.end.needs_log_end())
-      return join_request(context_, command_, member.group, messages_wanted());
-    find_end(member);
-    return std::nullopt;
-  }
-
-  void find_end(Membership& member) {
-    context_.client.start(
-        control::group_request(&control::Request::mutable_history, member.group, command_.token),
-        [this, &member](const control::AnswerEnvelope& answer, bool) {
-          if (join_.over() || !member.end.needs_log_end()) return;
-          const control::Answer& header = answer.header;
-          // A token may watch without seeing the history. The daemon's end then applies.
-          const bool is_denied = header.failure().error() == static_cast<unsigned>(errc::denied);
-          if (header.has_failure() && !is_denied) return member.request->take(answer);
-          member.end.set_log_end(is_denied ? UINT64_MAX : header.history().last());
-          member.request->start();
-        });
-  }
-
-  // What --count still needs from the daemon.
-  std::uint64_t messages_wanted() {
-    if (command_.count == 0) return 0;
-    std::uint64_t have = state_.received() +
-                         (join_.backlog.current().returned ? 1 : join_.backlog.current().messages);
-    for (const Backlog::Entry& entry : join_.backlog.entries())
-      have += client::message_count(entry.answer.header);
-    return command_.count - std::min(command_.count, have);
-  }
-
-  // Notes what a new subscription depends on, which cannot wait for the answer's turn.
-  void arrive(Membership& member, const control::AnswerEnvelope& answer) {
-    using State = WorkLedger::Account::State;
-    const control::Answer& header = answer.header;
-    const bool is_work = join_.work.note(*member.work, header) != 0;
-    if (header.has_handed_back() && member.work->state == State::returned)
-      join_.backlog.drop_returned(member.index);
-    if (join_.over() && join_.shares() && header.has_lost())
-      join_.backlog.push({member.index, answer});
-    if (join_.over() || state_.is(member.index, GroupState::complete)) return;
-    if (header.has_joined()) join_.backlog.set_daemon_can_hold(header.joined().can_hold());
-    admit(member, answer, is_work && member.work->state != State::own);
-  }
-
-  void admit(Membership& member, const control::AnswerEnvelope& answer, bool returnable) {
-    if (!command_.exec && !join_.lines.full() && !join_.backlog.has_answers() &&
-        !WorkLedger::is_handing_back(*member.work))
-      return delivery_.receive(member, answer);
-    // In a log, and among the lines of a plain subscriber, a notice has to keep its place.
-    const control::Answer& header = answer.header;
-    if ((header.has_joined() || header.has_lost() || header.has_gap()) && join_.is_worker() &&
-        member.request->point().is_live() && join_.backlog.urgent().size() < urgent_notices_max)
-      return join_.backlog.urgent().push_back({member.index, answer});
-    join_.backlog.push({member.index, answer, returnable});
-  }
-
-  // Returns whether to subscribe again without waiting for the end of the backlog.
-  bool on_offline() {
-    join_.work.disconnected();
-    for (Membership& member : join_.members) {
-      member.request->interrupt();
-      if (member.consumer && !command_.exec) member.consumer->on_offline();
+  // As Client::run(). A command that ends while it waits for its daemon has failed.
+  bool await(const std::function<bool()>& done) {
+    try {
+      const bool in_time = client_.run(done, join_.deadline);
+      if (join_.ready.empty() && (!in_time || stop_requested())) client_.throw_if_hung_up();
+      return in_time;
+    } catch (const Failure& failure) {
+      if (!client::is_outage(failure)) throw;
+      for (Membership& member : join_.members)
+        if (member.is_suspended && state_.is_active(member.index))
+          delivery_.end(member, Failure("the daemon has shut down",
+                                        static_cast<unsigned>(errc::shutting_down)));
+      if (state_.has_active()) throw;
+      if (client_.reconnects() && !stop_requested()) complain(failure.what());
+      return true;
     }
-    return !join_.over() && !state_.has(JoinStop::loss) &&
-           (command_.count == 0 || messages_wanted() != 0);
   }
 
-  void on_online() {
-    if (join_.over()) return;  // only a last commit needs the daemon
-    join_.lines.reconnected();
-    join_.backlog.reconnected();
-    for (Membership& member : join_.members) member.request->start();
+  // --- The library's notices ---
+
+  void on_joined(Membership& member, error_code error) {
+    if (join_.over()) return;
+    if (error) return delivery_.end(member, to_failure(error));
+    client::FeedQueue& queue = member.subscriber->queue();
+    member.group = queue.group();  // with its creator
+    member.mode = queue.mode();
+    member.named = command_.pattern || queue.has_subjects();
+    member.start = queue.position();
+    state_.on_joined(member.index);
+    join_.printer.joined(member, queue.new_consumer_at(), false);
+    join_.make_ready(member);
   }
 
-  // delivery_.find_until() may fail while answers are waiting. The next subscription brings them
-  // again.
-  void drop_deferred() {
-    join_.backlog.erase_if([](const Backlog::Entry&) { return true; });
-    for (Membership& member : join_.members) member.request->rewind(member.position);
+  // Among the lines of a plain subscriber, and in a log, the notice has to keep its place.
+  void on_rejoined(Membership& member, GroupMode mode) {
+    if (join_.over()) return;
+    member.mode = mode;
+    member.is_suspended = false;
+    member.retry_reason.clear();
+    member.earlier = member.subscriber->queue().queued_events();
+    member.owes_notice = true;
+    has_job_news_ = true;
+    const bool cuts_in = context_.json && delivery_.is_running_command();
+    if (member.earlier == 0 || (overtakes(member) && !cuts_in)) delivery_.report_rejoin(member);
   }
 
-  // A subscription to a durable group outlasts an outage of the storage, and so must a resumption.
-  bool retries(Membership& member, const control::Failure& failure) {
-    if (join_.over() || !state_.is_active(member.index)) return false;
-    const Failure cause(failure.text(), failure.error());
-    if (is_outage(cause)) {
-      member.suspension = failure;
-      return context_.client.reconnects();
-    }
-    const bool is_in_log = member.request->point().is_in_log();
-    if (!(is_in_log && is_temporary(cause)) && !context_.client.may_retry(cause)) return false;
-    if (std::exchange(member.retry_reason, failure.text()) != failure.text())
-      complain(fmt::format("{}: {}; trying again", member.label, failure.text()));
+  void on_retrying(Membership& member, error_code error) {
+    has_job_news_ = true;
+    member.is_suspended = error == errc::shutting_down;
+    if (member.is_suspended || join_.over()) return;
+    if (std::exchange(member.retry_reason, error.message()) != error.message())
+      complain(fmt::format("{}: {}; trying again", member.label, error.message()));
+  }
+
+  bool overtakes(const Membership& member) const {
+    return join_.is_worker() && member.mode != GroupMode::durable;
+  }
+
+  bool takes_loss(Membership& member, const Event& loss) {
+    if (!state_.has_joined(member.index) || !overtakes(member) ||
+        join_.losses.size() >= overtaking_losses_max)
+      return false;
+    join_.losses.push_back({&member, loss});
     return true;
   }
 
   Context& context_;
+  Client& client_ = context_.client;
   const JoinCommand& command_;
-  StopSignals signals_{context_.client.io(), {.on_hangup = command_.exec.has_value()}};
-  DescriptorWatch output_{context_.client.io(), STDOUT_FILENO, 0};
-  // With --exec, commits have their own connection. On the other, their answers would wait behind
-  // the messages that have not been processed yet.
-  std::optional<Client> committer_;
+  StopSignals signals_{client_.io(), {.on_hangup = command_.exec.has_value()}};
+  DescriptorWatch output_{client_.io(), STDOUT_FILENO, 0};
   JoinSession join_{context_, command_};
   JoinState& state_ = join_.state;
-  JoinDelivery delivery_{join_, [this] { attend(); }};
-  BusyReports busy_{context_.client};
-  boost::asio::steady_timer clock_timer_{context_.client.io()};
+  JoinDelivery delivery_{join_};
+  bool has_job_news_ = false;  // a daemon that has stopped may have taken jobs back
 };
 
 int run_join(Context& context, const JoinCommand& command) {
@@ -338,7 +282,7 @@ void declare_join(Command& command) {
                "Exit with status 1 if a message may have been lost");
   command.check([&] { check_join(given); });
   command.prepare([&](Context& context) {
-    select_token_form(context, given.groups, &control::AccessRights::join, given.token);
+    select_token_form(context, given.groups, &AccessList::join, given.token);
   });
   command.footer(
       "Each message is printed as one line, with control characters and binary data escaped.\n"

@@ -16,18 +16,15 @@ constexpr std::chrono::seconds reader_patience{30};
 constexpr std::chrono::milliseconds reader_exit_time{250};
 
 // Jobs were dropped behind those that this worker has not got to.
-void report_deferred_losses(JoinSession& join, JoinDelivery& delivery, bool may_print) {
-  while (!join.backlog.empty()) join.backlog.urgent().push_back(join.backlog.pop());
-  for (const Backlog::Entry& next : std::exchange(join.backlog.urgent(), {})) {
-    Membership& member = join.members[next.member];
-    const control::Lost& lost = next.answer.header.lost();
-    if (lost.count() == 0) continue;
-    if (may_print) {
-      delivery.report_loss(member, lost);
-    } else {
-      complain(fmt::format("{}: {}", member.label, loss_text(lost)));
-      join.note_loss();
-    }
+void report_deferred_losses(JoinSession& join, bool may_print) {
+  for (const auto& [member, event] : std::exchange(join.losses, {})) {
+    const auto* lost = std::get_if<Lost>(&event);
+    if (!lost || lost->count == 0) continue;
+    if (may_print)
+      join.printer.lost(*member, *lost);
+    else
+      complain(fmt::format("{}: {}", member->label, loss_text(*lost)));
+    join.note_loss();
   }
 }
 
@@ -38,7 +35,6 @@ void drop_unwritten_messages(JoinSession& join) {
 }
 
 void await_reader(JoinSession& join) {
-  boost::asio::io_context& io = join.context.client.io();
   std::uint64_t consumed = 0;
   for (auto give_up_at = Client::Clock::now() + reader_patience;;) {
     if (stop_requested()) drop_unwritten_messages(join);
@@ -52,12 +48,29 @@ void await_reader(JoinSession& join) {
     if (stop_overdue() || Client::Clock::now() >= give_up_at)
       return complain("warning: the output has unread messages, which the next run repeats");
     try {
-      io.restart();
-      io.run_one_for(std::chrono::milliseconds(5));
+      join.context.client.wait_for_event(std::chrono::milliseconds(5));
     } catch (const OutputClosed&) {
       join.state.stop(JoinStop::output_closed);
     }
   }
+}
+
+bool has_unread_jobs(JoinSession& join) {
+  join.lines.count_read();
+  join.jobs.forget_up_to(join.lines.consumed());
+  return !join.jobs.empty() && !join.command.exec;
+}
+
+// Nothing more is written. Lines in a pipe are left to its reader, unless that has gone.
+void leave_groups(JoinSession& join) {
+  if (!join.state.has(JoinStop::output_closed)) join.jobs.forget_up_to(join.lines.written());
+  join.lines.truncate(join.lines.written());
+  join.jobs.abandon_all();
+  for (Membership& member : join.members) member.subscriber.reset();
+  const auto has_had_jobs = [](const Membership& member) { return member.report->has_had_jobs; };
+  // Otherwise the end of the connection hands back any job that is on its way.
+  if (join.shares() || std::ranges::any_of(join.members, has_had_jobs))
+    join.context.client.finish();
 }
 
 }  // namespace
@@ -66,16 +79,16 @@ void leave_work(JoinSession& join, JoinDelivery& delivery) {
   join.state.stop(JoinStop::closing);
   // A pipe whose reader has gone reports an error at once.
   pollfd output{STDOUT_FILENO, 0, 0};
-  while (!join.state.has(JoinStop::output_closed) && join.work.has_unread_lines()) {
+  while (has_unread_jobs(join) && !join.state.has(JoinStop::output_closed)) {
     const bool waits = stop_requested() && !stop_overdue(reader_exit_time);
     if (::poll(&output, 1, waits ? 10 : 0) > 0) join.state.stop(JoinStop::output_closed);
     if (!waits) break;
   }
   const bool may_print =
       !join.state.has(JoinStop::output_closed) && join.lines.written() == join.lines.appended();
-  join.work.close(join.state.has(JoinStop::output_closed));
-  if (join.shares() && !join.state.has_enough()) report_deferred_losses(join, delivery, may_print);
-  for (Membership& member : join.members) delivery.report_work(member, may_print);
+  leave_groups(join);
+  if (join.shares() && !join.state.has_enough()) report_deferred_losses(join, may_print);
+  for (Membership& member : join.members) delivery.report_jobs(member, may_print);
   // The grace of a stop may be over, so one attempt has to do.
   if (may_print) join.lines.write_once();
 }
@@ -96,14 +109,19 @@ void close_join(JoinSession& join, JoinDelivery& delivery) {
     }
   } else {
     for (Membership& member : join.members)
-      if (member.work->received == 0) member.request->cancel();
-    join.context.client.set_reading(true);
+      if (!member.report->has_had_jobs) member.subscriber.reset();
     await_reader(join);
+    join.lines.truncate(join.lines.written());  // the reader may have gone
+  }
+  try {
+    for (Membership& member : join.members)
+      if (member.consumer && !join.state.is(member.index, GroupState::failed))
+        member.consumer->finish();
+  } catch (const Failure&) {
+    leave_work(join, delivery);
+    throw;
   }
   leave_work(join, delivery);
-  for (Membership& member : join.members)
-    if (member.consumer && !join.state.is(member.index, GroupState::failed))
-      member.consumer->finish();
 }
 
 }  // namespace canopy::tools

@@ -5,9 +5,10 @@
 
 namespace canopy::tools {
 
-// Hands back the jobs that are not done, and reports those that are lost.
+// Ends the subscriptions, so that the library hands back the jobs that are not done. Reports what
+// has become of those.
 void leave_work(JoinSession& join, JoinDelivery& delivery);
-// Writes the rest of the output, calls leave_work(), and commits what the reader takes.
+// Writes the rest of the output, commits what the reader takes, and calls leave_work().
 void close_join(JoinSession& join, JoinDelivery& delivery);
 
 }  // namespace canopy::tools

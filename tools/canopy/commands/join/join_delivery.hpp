@@ -1,5 +1,5 @@
-// Handles the answers to `canopy join` when their turn has come: prints them or runs --exec,
-// advances the consumer, and ends a replay. Not thread-safe.
+// Takes the events of `canopy join` from the library: prints them or runs --exec, and advances the
+// consumer. Not thread-safe.
 #pragma once
 
 #include "canopy/commands/join/join_session.hpp"
@@ -9,48 +9,48 @@ namespace canopy::tools {
 
 class JoinDelivery {
  public:
-  // `attend` is called repeatedly while a command runs.
-  JoinDelivery(JoinSession& join, std::function<void()> attend)
-      : join_(join), attend_(std::move(attend)) {
-    if (command_.exec) exec_.emplace(*command_.exec);
+  explicit JoinDelivery(JoinSession& join) : join_(join) {
+    if (command_.exec) exec_.emplace(join.context.client, *command_.exec);
   }
 
-  void receive(Membership& member, const control::AnswerEnvelope& answer);
-  // Takes the oldest entry of the backlog.
-  void receive_deferred();
-  bool can_report() const {
-    return !join_.backlog.urgent().empty() && !(join_.context.json && join_.lines.full());
-  }
-  void report_urgent();
-  void report_loss(Membership& member, const control::Lost& lost);
-  void report_work(Membership& member, bool may_print);
-  void settle_recall();
-  void end(Membership& member, const control::Failure& failure);
+  // Handles some events of the first ready member. Not from within a handler.
+  void take_turn();
+  // Call it repeatedly while a command runs, or while the output takes nothing.
+  void attend();
+  bool is_running_command() const noexcept { return is_running_command_; }
 
-  // A member that needs find_until() before its next message, or null.
-  Membership* member_to_end() const;
-  void find_until(Membership& member);
+  bool can_report_losses() const {
+    return !join_.losses.empty() && !(join_.context.json && join_.lines.full());
+  }
+  void report_losses();
+  // Says which jobs were handed back or lost. `may_print` allows an event in the output.
+  void report_jobs(Membership& member, bool may_print);
+  void report_rejoin(Membership& member);
+  void end(Membership& member, const Failure& failure);
 
  private:
-  bool needs_until(const Membership& member) const;
-  void check_until(Membership& member);
-  void pass(Membership& member, std::uint64_t epoch, std::uint64_t sequence);
-  void dispatch(Membership& member, const control::AnswerEnvelope& answer);
-  void on(Membership& member, const control::Joined& joined);
-  void on(Membership& member, const control::Message& message, const wire::Content& content);
-  void on(Membership& member, const control::MessageBatch& run, const Buffer& batch);
-  void on(Membership& member, const control::Gap& gap);
-  void count_progress(std::size_t bytes, std::uint32_t count, bool is_work);
-  bool take(Membership& member, const control::Message& message, const wire::Headers& headers,
-            std::string_view payload);
-  bool execute(const Membership& member, const control::Message& message,
-               const wire::Headers& headers, std::string_view payload);
+  using Clock = Client::Clock;
+
+  bool take_run(Membership& member);
+  bool take_singly(Membership& member);
+  std::size_t jobs_per_turn() const;
+  void note_taken(Membership& member, std::uint64_t events);
+  void on_notice(Membership& member, const Event& event);
+  void on_end(Membership& member, error_code reason);
+  void print_run(Membership& member, Message& run, std::uint32_t count);
+  void print_single(Membership& member, Message& message);
+  void print(Membership& member, const Message& message, std::string_view payload);
+  void execute(Membership& member, const Message& message);
+  void pass(Membership& member, const StreamPosition& position);
 
   JoinSession& join_;
   const JoinCommand& command_ = join_.command;
   JoinState& state_ = join_.state;
-  const std::function<void()> attend_;
   std::optional<MessageCommand> exec_;
+  bool is_running_command_ = false;
+  std::size_t line_bytes_ = 0;  // the average of the latest job lines; 0 before the first
+  Clock::time_point next_sign_of_life_;
+  Clock::time_point next_loss_query_;
 };
 
 }  // namespace canopy::tools

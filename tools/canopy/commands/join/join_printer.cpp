@@ -5,6 +5,7 @@
 
 #include <canopy/pattern.hpp>
 
+#include "base/text/loss_cause.hpp"
 #include "canopy/commands/join/loss_text.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/presence.hpp"
@@ -16,25 +17,25 @@ namespace json = boost::json;
 
 void JoinPrinter::set_matched_name(const JoinedGroup& member, std::string_view name) {
   matched_name_ = name;
-  if (!format_.raw()) matched_label_ = display_name({matched_name_, member.given_creator}, "");
+  if (!format_.raw()) matched_label_ = GroupName{matched_name_, member.given_creator}.to_string();
 }
 
-void JoinPrinter::append(const JoinedGroup& member, const control::Message& message,
-                         const wire::Headers& headers, std::string_view payload) {
+void JoinPrinter::append(const JoinedGroup& member, const Message& message,
+                         std::string_view payload) {
   std::string& text = lines_.text();
   if (json_) {
     json::object object = event("message", member);
     if (member.named) object["group"] = matched_name_;
     if (member.named && !command_.pattern) object["stored_in"] = member.group.name;
-    object["id"] = to_json(message.id());
-    if (message.epoch() != 0) {
-      object["epoch"] = message.epoch();
-      object["position"] = message.position();
+    object["id"] = to_json(message.id);
+    if (message.epoch != 0) {
+      object["epoch"] = message.epoch;
+      object["position"] = message.position;
     }
-    if (message.stored_at_ms() != 0) object["stored_at_ms"] = message.stored_at_ms();
-    object["anycast"] = message.anycast();
-    if (message.last()) object["last"] = true;
-    put_headers(object, headers);
+    if (message.stored_at_ms != 0) object["stored_at_ms"] = message.stored_at_ms;
+    object["anycast"] = message.anycast;
+    if (message.last) object["last"] = true;
+    put_headers(object, message.headers);
     put_bytes(object, "payload", payload);
     text.append(json::serialize(object)) += '\n';
   } else {
@@ -44,28 +45,27 @@ void JoinPrinter::append(const JoinedGroup& member, const control::Message& mess
   }
 }
 
-void JoinPrinter::joined(const JoinedGroup& member, const control::Joined& joined, bool again) {
+void JoinPrinter::joined(const JoinedGroup& member, std::uint64_t new_consumer_at, bool again) {
   if (json_) {
     json::object object = event("joined", member);
     if (again) object["reconnected"] = true;
     if (!command_.queue_group.empty()) object["queue_group"] = command_.queue_group;
-    if (joined.new_consumer_at() != 0) object["new_consumer_at"] = joined.new_consumer_at();
-    object["group_id"] = to_hex(joined.group_id());
-    object["mode"] = text_of(control::mode_of(joined.mode()));
+    if (new_consumer_at != 0) object["new_consumer_at"] = new_consumer_at;
+    object["group_id"] = id_of(member.group).to_hex();
+    object["mode"] = to_string(member.mode);
     print_event(object);
   } else if (!command_.queue_group.empty()) {
     complain(fmt::format("{} {}, in the queue group {}", again ? "rejoined" : "joined",
                          member.label, command_.queue_group));
   } else {
-    complain(
-        fmt::format("{} {}, {}", again ? "rejoined" : "joined", member.label,
-                    command_.pattern ? "as a pattern" : text_of(control::mode_of(joined.mode()))));
+    complain(fmt::format("{} {}, {}", again ? "rejoined" : "joined", member.label,
+                         command_.pattern ? "as a pattern" : to_string(member.mode)));
   }
-  if (joined.new_consumer_at() != 0 && !json_)
+  if (new_consumer_at != 0 && !json_)
     complain(
         fmt::format("created the consumer '{}' of {}, starting at #{}{}", command_.consumer,
-                    member.label, joined.new_consumer_at(),
-                    command_.from || joined.new_consumer_at() == 1
+                    member.label, new_consumer_at,
+                    command_.from || new_consumer_at == 1
                         ? ""
                         : ": it skips all earlier messages, which --from earliest would include"));
   if (!again && command_.until_end && !command_.from && command_.consumer.empty() && !command_.last)
@@ -89,7 +89,7 @@ void JoinPrinter::no_last(const JoinedGroup& member) {
   }
 }
 
-void JoinPrinter::presence(const JoinedGroup& member, const control::Presence& presence) {
+void JoinPrinter::presence(const JoinedGroup& member, const Presence& presence) {
   if (json_) {
     json::object object = event("presence", member);
     put_presence(object, presence);
@@ -100,41 +100,40 @@ void JoinPrinter::presence(const JoinedGroup& member, const control::Presence& p
   }
 }
 
-void JoinPrinter::lost(const JoinedGroup& member, const control::Lost& lost) {
+void JoinPrinter::lost(const JoinedGroup& member, const Lost& lost) {
   if (json_) {
     json::object object = event("lost", member);
-    object["count"] = lost.count();
-    object["on_the_way"] = lost.on_the_way();
-    object["cause"] = cause_name(control::cause_of(lost.cause()));
+    object["count"] = lost.count;
+    object["on_the_way"] = lost.on_the_way;
+    object["cause"] = cause_name(lost.cause);
     print_event(object);
   } else {
     complain(fmt::format("{}: {}", member.label, loss_text(lost)));
   }
 }
 
-void JoinPrinter::gap(const JoinedGroup& member, const control::Gap& gap) {
+void JoinPrinter::gap(const JoinedGroup& member, const Gap& gap) {
   if (json_) {
     json::object object = event("gap", member);
-    object["epoch"] = gap.epoch();
-    object["first"] = gap.first();
-    object["last"] = gap.last() == 0 ? json::value(nullptr) : json::value(gap.last());
-    object["cause"] = cause_name(control::cause_of(gap.cause()));
+    object["epoch"] = gap.epoch;
+    object["first"] = gap.first;
+    object["last"] = gap.last == 0 ? json::value(nullptr) : json::value(gap.last);
+    object["cause"] = cause_name(gap.cause);
     print_event(object);
   } else {
     complain(fmt::format("{}: {}", member.label, loss_text(gap)));
   }
 }
 
-void JoinPrinter::ended(const JoinedGroup& member, const control::Failure& failure,
-                        bool had_joined) {
+void JoinPrinter::ended(const JoinedGroup& member, const Failure& failure, bool had_joined) {
   if (json_) {
     json::object object = event(had_joined ? "detached" : "failed", member);
-    object["error"] = failure.error();
+    object["error"] = failure.code();
     if (failure.cause() != 0) object["cause"] = to_string(static_cast<ErrorCause>(failure.cause()));
-    object["text"] = failure.text();
+    object["text"] = failure.what();
     print_event(object);
   }
-  complain(fmt::format("{}: {}", member.label, failure.text()));
+  complain(fmt::format("{}: {}", member.label, failure.what()));
 }
 
 json::object JoinPrinter::event(const char* name, const JoinedGroup& member) const {
@@ -147,7 +146,7 @@ json::object JoinPrinter::event(const char* name, const JoinedGroup& member) con
 
 void JoinPrinter::print_event(const json::object& object) {
   lines_.text() += json::serialize(object) + '\n';
-  lines_.commit({});
+  lines_.commit(0);
 }
 
 }  // namespace canopy::tools

@@ -11,9 +11,10 @@
 namespace canopy::tools {
 
 struct JoinedGroup {
-  wire::GroupName group;
+  GroupName group;
   std::string label;  // as the user called it
   std::string given_creator;
+  GroupMode mode = GroupMode::best_effort;
   bool named = false;  // its messages have their own names
 };
 
@@ -30,16 +31,15 @@ class JoinPrinter {
     return member.named ? matched_label_ : member.label;
   }
 
-  // The caller commits the output.
-  void append(const JoinedGroup& member, const control::Message& message,
-              const wire::Headers& headers, std::string_view payload);
+  // The caller commits the output. `payload` replaces that of the message.
+  void append(const JoinedGroup& member, const Message& message, std::string_view payload);
 
-  void joined(const JoinedGroup& member, const control::Joined& joined, bool again);
+  void joined(const JoinedGroup& member, std::uint64_t new_consumer_at, bool again);
   void no_last(const JoinedGroup& member);
-  void presence(const JoinedGroup& member, const control::Presence& presence);
-  void lost(const JoinedGroup& member, const control::Lost& lost);
-  void gap(const JoinedGroup& member, const control::Gap& gap);
-  void ended(const JoinedGroup& member, const control::Failure& failure, bool had_joined);
+  void presence(const JoinedGroup& member, const Presence& presence);
+  void lost(const JoinedGroup& member, const Lost& lost);
+  void gap(const JoinedGroup& member, const Gap& gap);
+  void ended(const JoinedGroup& member, const Failure& failure, bool had_joined);
 
  private:
   boost::json::object event(const char* name, const JoinedGroup& member) const;

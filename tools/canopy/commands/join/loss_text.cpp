@@ -27,21 +27,20 @@ const char* cause_text(LossCause cause) noexcept {
 
 }  // namespace
 
-std::string loss_text(const control::Lost& lost) {
+std::string loss_text(const Lost& lost) {
   return fmt::format(
       "{}, because {}",
-      lost.count() == 0 ? "messages may be missing" : counted(lost.count(), "message") + " lost",
-      cause_text(lost.on_the_way() ? control::cause_of(lost.cause()) : LossCause::slow_subscriber));
+      lost.count == 0 ? "messages may be missing" : counted(lost.count, "message") + " lost",
+      cause_text(lost.on_the_way ? lost.cause : LossCause::slow_subscriber));
 }
 
-std::string loss_text(const control::Gap& gap) {
-  if (gap.last() == 0)
-    return fmt::format("messages from #{} on may be missing, because {}", gap.first(),
-                       cause_text(control::cause_of(gap.cause())));
-  return fmt::format("{} lost (#{}{}), because {}",
-                     counted(gap.last() - gap.first() + 1, "message"), gap.first(),
-                     gap.last() == gap.first() ? "" : fmt::format(" to #{}", gap.last()),
-                     cause_text(control::cause_of(gap.cause())));
+std::string loss_text(const Gap& gap) {
+  if (gap.last == 0)
+    return fmt::format("messages from #{} on may be missing, because {}", gap.first,
+                       cause_text(gap.cause));
+  return fmt::format("{} lost (#{}{}), because {}", counted(gap.last - gap.first + 1, "message"),
+                     gap.first, gap.last == gap.first ? "" : fmt::format(" to #{}", gap.last),
+                     cause_text(gap.cause));
 }
 
 }  // namespace canopy::tools

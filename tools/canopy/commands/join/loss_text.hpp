@@ -3,12 +3,11 @@
 
 #include <string>
 
-#include "base/text/loss_cause.hpp"
-#include "overlay/wire/control_messages.hpp"
+#include <canopy/message.hpp>
 
 namespace canopy::tools {
 
-std::string loss_text(const control::Lost& lost);
-std::string loss_text(const control::Gap& gap);
+std::string loss_text(const Lost& lost);
+std::string loss_text(const Gap& gap);
 
 }  // namespace canopy::tools

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "canopy/output/values.hpp"
 #include "canopy/process/shell_command.hpp"
 #include "canopy/process/stop_signals.hpp"
 
@@ -13,26 +12,25 @@ namespace {
 
 constexpr std::string_view header_variable_prefix = "CANOPY_HEADER_";
 
-ShellCommand::Variables message_variables(const std::string& group, const control::Message& message,
-                                          const wire::Headers& headers) {
+ShellCommand::Variables message_variables(const std::string& group, const Message& message) {
   ShellCommand::Variables variables = without_inherited(header_variable_prefix);
-  for (const auto& [key, value] : headers)
+  for (const auto& [key, value] : message.headers)
     if (value.find('\0') == std::string::npos)
       variables[variable_name(header_variable_prefix, key)] = value;
-  const control::MessageId& id = message.id();
+  const MessageId& id = message.id;
   variables["CANOPY_GROUP"] = group;
   variables["CANOPY_MESSAGE_ID"] =
-      fmt::format("{}-{}-{}", to_hex(id.publisher()), id.incarnation(), id.sequence());
-  variables["CANOPY_EPOCH"] = std::to_string(message.epoch());
-  variables["CANOPY_POSITION"] = std::to_string(message.position());
-  variables["CANOPY_STORED_AT_MS"] = std::to_string(message.stored_at_ms());
+      fmt::format("{}-{}-{}", id.publisher.to_hex(), id.incarnation, id.sequence);
+  variables["CANOPY_EPOCH"] = std::to_string(message.epoch);
+  variables["CANOPY_POSITION"] = std::to_string(message.position);
+  variables["CANOPY_STORED_AT_MS"] = std::to_string(message.stored_at_ms);
   return variables;
 }
 
 }  // namespace
 
-MessageCommand::MessageCommand(std::string command)
-    : command_(std::move(command)), children_(io_, SIGCHLD) {
+MessageCommand::MessageCommand(Client& client, std::string command)
+    : client_(client), command_(std::move(command)), children_(client.io(), SIGCHLD) {
   watch_children();
 }
 
@@ -43,18 +41,17 @@ void MessageCommand::watch_children() {
   });
 }
 
-int MessageCommand::run(const std::string& group, const control::Message& message,
-                        const wire::Headers& headers, std::string_view payload,
+int MessageCommand::run(const std::string& group, const Message& message,
                         const std::function<void()>& meanwhile) {
   int status = 0;
   ShellCommand child(
-      io_, command_, unique_run_mark(), payload, std::nullopt,
+      client_.io(), command_, unique_run_mark(), message.payload.view(), std::nullopt,
       [&status](const ShellCommand::Result& result) { status = result.status; },
-      message_variables(group, message, headers));
+      message_variables(group, message));
   while (!child.reap()) {
     if (stop_overdue()) child.kill();
     meanwhile();
-    io_.run_one_for(std::chrono::milliseconds(50));
+    client_.wait_for_event();
   }
   return status;
 }

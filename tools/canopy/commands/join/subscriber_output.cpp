@@ -47,23 +47,16 @@ SubscriberOutput::SubscriberOutput(Client& client, std::string delimiter)
   if (reopened >= 0) pipe_.assign(reopened);
 }
 
-void SubscriberOutput::reconnected() {
-  // The new daemon has not counted these anycasts.
-  for (Stretch& stretch : unread_) stretch.progress.anycasts = 0;
-  anycasts_unread_ = unreported_.anycasts = 0;
+void SubscriberOutput::watch_closely(std::function<void()> on_read) {
+  on_read_ = std::move(on_read);
+  watched_until_ = appended();
 }
 
-void SubscriberOutput::delegate(std::function<bool(control::Progress)> send) {
-  delegate_ = std::move(send);
-}
-
-void SubscriberOutput::commit(const Progress& progress) {
+void SubscriberOutput::commit(std::uint64_t flow_bytes) {
   if (unread_.empty()) read_at_ = Clock::now();
   const std::uint64_t end = written_ + buffer_.size();
   if (unread_.empty() || unread_.back().end != end) unread_.push_back({end, {}});
-  unread_.back().progress.bytes += progress.bytes;
-  unread_.back().progress.anycasts += progress.anycasts;
-  anycasts_unread_ += progress.anycasts;
+  unread_.back().flow_bytes += flow_bytes;
   full_ |= buffer_.size() >= output_buffer_max;
   if (!std::exchange(writing_, true)) boost::asio::post(client_.io(), [this] { write(); });
 }
@@ -114,7 +107,7 @@ void SubscriberOutput::write() {
   } else {
     boost::asio::post(client_.io(), [this] { write(); });
   }
-  if (!timer_set_ || anycasts_unread_ != 0) report();
+  if (!timer_set_ || on_read_) report();
 }
 
 // Returns 0 if the pipe is full. Pieces of whole lines up to PIPE_BUF are written atomically, so
@@ -159,14 +152,12 @@ void SubscriberOutput::count_read() {
     Stretch& oldest = unread_.front();
     const std::uint64_t end = std::min(read, oldest.end);
     const std::uint64_t share = end == oldest.end
-                                    ? oldest.progress.bytes
-                                    : oldest.progress.bytes * (end - read_) / (oldest.end - read_);
-    oldest.progress.bytes -= share;
-    unreported_.bytes += share;
+                                    ? oldest.flow_bytes
+                                    : oldest.flow_bytes * (end - read_) / (oldest.end - read_);
+    oldest.flow_bytes -= share;
+    unreported_ += share;
     read_ = end;
     if (end < oldest.end) break;
-    unreported_.anycasts += oldest.progress.anycasts;
-    anycasts_unread_ -= oldest.progress.anycasts;
     unread_.pop_front();
   }
 }
@@ -174,19 +165,15 @@ void SubscriberOutput::count_read() {
 // A pipe does not signal that part of it was read, so it is polled while it holds something.
 void SubscriberOutput::report() {
   count_read();
-  const bool progressed = unreported_.bytes != 0 || unreported_.anycasts != 0;
-  control::Progress progress;
-  progress.set_bytes(unreported_.bytes);
-  progress.set_anycasts(unreported_.anycasts);
-  if (progressed &&
-      (delegate_ ? delegate_(progress)
-                 : client_.notify(control::request(&control::Request::mutable_progress, progress))))
-    unreported_ = {};
+  if (on_read_) on_read_();
+  if (read_ >= watched_until_) on_read_ = nullptr;
+  const bool progressed = unreported_ != 0;
+  if (progressed && client_.library().report_processed(unreported_)) unreported_ = 0;
   timer_set_ = progressed || !unread_.empty();
   if (!timer_set_) return;
   const auto soon = std::clamp<Clock::duration>((Clock::now() - read_at_) / 4,
                                                 std::chrono::milliseconds(1), report_interval);
-  timer_.expires_after(anycasts_unread_ != 0 ? soon : report_interval);
+  timer_.expires_after(on_read_ ? soon : report_interval);
   timer_.async_wait([this](boost::system::error_code error) {
     if (!error) report();
   });

@@ -1,7 +1,7 @@
 // The standard output of a subscriber. It writes what one turn of the event loop has produced, and
 // reports to the daemon how much of that has been read.
 //
-// The reports let the daemon tell a slow reader from a stopped one, and share anycasts by backlog.
+// The reports let the daemon tell a slow reader from a stopped one.
 // Bytes still in a pipe or socket count as unread. While the buffer is full, the caller should
 // append no messages.
 #pragma once
@@ -20,24 +20,18 @@ namespace canopy::tools {
 
 class SubscriberOutput {
  public:
-  struct Progress {
-    std::uint64_t bytes = 0;  // by flow_bytes()
-    std::uint32_t anycasts = 0;
-  };
-
   // `delimiter` ends each line, and may be empty.
   SubscriberOutput(Client& client, std::string delimiter);
 
-  // Call when the client has a new connection.
-  void reconnected();
-
-  // From now on, `send` sends the reports.
-  void delegate(std::function<bool(control::Progress)> send);
   bool full() const noexcept { return full_; }
 
-  // Append whole lines to text(), then commit them with the progress that they stand for.
+  // Append whole lines to text(), then commit them with the wire::flow_bytes() that they stand for.
   std::string& text() noexcept { return buffer_; }
-  void commit(const Progress& progress);
+  void commit(std::uint64_t flow_bytes);
+  // Until the reader has taken all output so far, `on_read` is soon called after each read.
+  void watch_closely(std::function<void()> on_read);
+  // Whether a write takes everything at once.
+  bool is_file() const noexcept { return seekable_; }
 
   // Bytes of output so far, and how many of them the reader has taken.
   std::uint64_t appended() const noexcept { return written_ + buffer_.size(); }
@@ -59,7 +53,7 @@ class SubscriberOutput {
 
   struct Stretch {
     std::uint64_t end = 0;  // in bytes of output
-    Progress progress;
+    std::uint64_t flow_bytes = 0;
   };
 
   void write();
@@ -69,7 +63,7 @@ class SubscriberOutput {
 
   Client& client_;
   std::string delimiter_;
-  std::function<bool(control::Progress)> delegate_;
+  std::function<void()> on_read_;
   boost::asio::posix::stream_descriptor pipe_;  // non-blocking; closed unless the output is a pipe
   std::optional<DescriptorWatch> socket_;       // set if the output is a socket
   boost::asio::steady_timer timer_;
@@ -78,8 +72,8 @@ class SubscriberOutput {
   std::deque<Stretch> unread_;
   std::uint64_t written_ = 0;
   std::uint64_t read_ = 0;
-  Progress unreported_;
-  std::uint32_t anycasts_unread_ = 0;
+  std::uint64_t unreported_ = 0;  // flow bytes
+  std::uint64_t watched_until_ = 0;
   Clock::time_point read_at_;
   bool writing_ = false;
   bool write_failed_ = false;

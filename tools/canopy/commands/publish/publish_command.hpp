@@ -10,8 +10,6 @@ struct PublishCommand : GroupCommand, clients::PublishChoices {
   bool lines = false;
   std::vector<std::string> header_words;
   wire::Headers headers;
-
-  wire::AckMode ack() const { return static_cast<wire::AckMode>(options.ack); }
 };
 
 }  // namespace canopy::tools

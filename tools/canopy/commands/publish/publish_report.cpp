@@ -7,7 +7,6 @@
 
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
-#include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
 
@@ -15,81 +14,77 @@ namespace json = boost::json;
 
 namespace {
 
-const char* ack_name(wire::AckMode ack) {
+const char* ack_name(Ack ack) {
   switch (ack) {
-    case wire::AckMode::none: return "none";
-    case wire::AckMode::root: break;
-    case wire::AckMode::members: return "members";
+    case Ack::none: return "none";
+    case Ack::root: break;
+    case Ack::members: return "members";
   }
   return "root";
-}
-
-// A daemon of an earlier version does not say so.
-bool is_stored(const control::Published& published) {
-  return published.persisted() || durable::is_log_epoch(published.epoch());
 }
 
 std::string place_text(const std::string& log) { return log.empty() ? "" : " in " + log; }
 
 // Names the subtrees that did not answer. Empty if there are none, or if they are unknown.
-std::string unreachable_text(const control::Published& published) {
+std::string unreachable_text(const PublishResult& published) {
   std::string text;
-  for (const control::Peer& peer : published.unreachable())
-    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", peer.name(), short_id(peer.id()));
-  if (published.unreachable_more() == 0) return text;
-  const char* const what = published.unreachable_more() == 1 ? "part" : "parts";
-  return text.empty() ? fmt::format("{} {} of the tree", published.unreachable_more(), what)
-                      : text + fmt::format(" and {} more", published.unreachable_more());
+  for (const auto& [peer] : published.unreachable)
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", peer.name, short_id(peer.id));
+  if (published.unreachable_more == 0) return text;
+  const char* const what = published.unreachable_more == 1 ? "part" : "parts";
+  return text.empty() ? fmt::format("{} {} of the tree", published.unreachable_more, what)
+                      : text + fmt::format(" and {} more", published.unreachable_more);
 }
 
-std::string reach_text(const control::Published& published) {
-  const std::uint64_t members = published.members();
+std::string reach_text(const PublishResult& published) {
+  const std::uint64_t members = published.members_reached.value_or(0);
   const std::string have =
       fmt::format("; {} {} it", counted(members, "member"), members == 1 ? "has" : "have");
-  if (published.complete()) return have + ", which is all";
+  if (published.complete) return have + ", which is all";
   const std::string missing = unreachable_text(published);
   return have + ", maybe not all" + (missing.empty() ? "" : ": no answer from " + missing);
 }
 
-void put_reach(json::object& object, const control::Published& published) {
-  object["members"] = published.members();
-  object["complete"] = published.complete();
+void put_reach(json::object& object, const PublishResult& published) {
+  object["members"] = published.members_reached.value_or(0);
+  object["complete"] = published.complete;
   json::array unreachable;
-  for (const control::Peer& peer : published.unreachable()) unreachable.push_back(to_json(peer));
+  for (const auto& [peer] : published.unreachable) unreachable.push_back(to_json(peer));
   object["unreachable"] = std::move(unreachable);
-  object["unreachable_more"] = published.unreachable_more();
+  object["unreachable_more"] = published.unreachable_more;
 }
 
 }  // namespace
 
-PublishReport::PublishReport(const PublishCommand& command, wire::GroupName group, bool as_json)
+PublishReport::PublishReport(const PublishCommand& command, GroupName group, bool as_json)
     : command_(command), group_(std::move(group)), json_(as_json) {}
 
-void PublishReport::published(const control::Published& first, std::uint32_t count) {
-  fewest_ = published_ == 0 ? first.members() : std::min(fewest_, first.members());
+void PublishReport::published(const PublishResult& first, std::uint32_t count) {
+  fewest_ = published_ == 0 ? first.members_reached.value_or(0)
+                            : std::min(fewest_, first.members_reached.value_or(0));
   published_ += count;
-  if (first.duplicate()) duplicates_ += count;
-  if (is_stored(first)) {
-    if (stored_ == 0) first_position_ = first.position();
+  if (first.duplicate) duplicates_ += count;
+  if (first.persisted) {
+    if (stored_ == 0) first_position_ = first.position;
     stored_ += count;
-    first_position_ = std::min(first_position_, first.position());
-    last_position_ = std::max(last_position_, first.position() + count - 1);
-    log_ = first.stored_in();
+    first_position_ = std::min(first_position_, first.position);
+    last_position_ = std::max(last_position_, first.position + count - 1);
+    log_ = first.stored_in;
   }
-  if (!first.complete()) incomplete_ += count;
+  if (!first.complete) incomplete_ += count;
   if (json_)
     print_each(first, count);
   else if (!command_.lines)
     print_line(text_of(first));
-  if (!first.no_subscribers() || command_.allow_empty || json_) return;
-  std::uint64_t& total = first.out_of_reach() ? out_of_reach_ : without_subscribers_;
+  if (!first.no_subscribers || command_.allow_empty || json_) return;
+  std::uint64_t& total = first.out_of_reach ? out_of_reach_ : without_subscribers_;
   if (total == 0 && (!command_.lines || ::isatty(STDERR_FILENO) != 0))
     complain(absence_text(first));
   total += count;
 }
 
-std::string PublishReport::absence_text(const control::Published& published) const {
-  if (published.out_of_reach())
+std::string PublishReport::absence_text(const PublishResult& published) const {
+  if (published.out_of_reach)
     return fmt::format("{} has no subscribers within reach: {} kept for any that are out of reach",
                        name(), command_.lines ? "the messages are" : "the message is");
   return fmt::format("{} has no subscribers: nobody {}", name(),
@@ -99,8 +94,10 @@ std::string PublishReport::absence_text(const control::Published& published) con
 void PublishReport::discarded(std::uint32_t count) {
   discarded_ += count;
   if (json_) {
-    json::object object{
-        {"id", nullptr}, {"ack", ack_name(command_.ack())}, {"root", nullptr}, {"discarded", true}};
+    json::object object{{"id", nullptr},
+                        {"ack", ack_name(command_.options.ack)},
+                        {"root", nullptr},
+                        {"discarded", true}};
     put_group(object, group_);
     for (; count > 0; --count) print_json(object);
   } else if (!command_.lines) {
@@ -124,10 +121,10 @@ void PublishReport::finish() const {
 
 std::string PublishReport::summary() const {
   // Without acknowledgements, the root may have dropped some.
-  const char* const done = command_.ack() == wire::AckMode::none ? "sent" : "published";
+  const char* const done = command_.options.ack == Ack::none ? "sent" : "published";
   std::string text = fmt::format("{} {} {} to {}", done, published_,
                                  published_ == 1 ? "message" : "messages", name());
-  if (command_.ack() != wire::AckMode::members || published_ == 0) return text;
+  if (command_.options.ack != Ack::members || published_ == 0) return text;
   text += fmt::format(", each to at least {}", counted(fewest_, "member"));
   return incomplete_ == 0
              ? text + ", which is all"
@@ -143,48 +140,36 @@ std::string PublishReport::storage_summary() const {
   return duplicates_ == 0 ? text : text + fmt::format(", {} of them earlier", duplicates_);
 }
 
-void PublishReport::print_each(control::Published published, std::uint32_t lines) const {
+void PublishReport::print_each(PublishResult published, std::uint32_t lines) const {
   for (; lines > 0; --lines) {
     print_json(to_json(published));
-    published.mutable_id()->set_sequence(published.id().sequence() + 1);
-    published.set_position(published.position() + 1);
+    ++published.id.sequence;
+    ++published.position;
   }
 }
 
-void PublishReport::taken(const control::Published& first, std::uint32_t lines) const {
-  if (!json_) {
-    std::string names = first.root().name();
-    while (--lines > 0) names.append("\n").append(first.root().name());
-    return print_line(names);
-  }
-  control::Taken each;
-  *each.mutable_id() = first.id();
-  *each.mutable_member() = first.root();
-  for (; lines > 0; --lines) {
-    taken(each);
-    each.mutable_id()->set_sequence(each.id().sequence() + 1);
-  }
-}
-
-void PublishReport::taken(const control::Taken& taken) const {
+void PublishReport::taken(const PublishResult& first, std::uint32_t lines) const {
+  const PeerInfo& member = first.root.value();
   if (json_) {
     json::object object;
     put_group(object, group_);
-    object["id"] = tools::to_json(taken.id());
-    object["member"] = tools::to_json(taken.member());
-    print_json(object);
+    object["member"] = tools::to_json(member);
+    for (MessageId id = first.id; lines > 0; --lines, ++id.sequence) {
+      object["id"] = tools::to_json(id);
+      print_json(object);
+    }
   } else if (command_.lines) {
-    print_line(taken.member().name());
+    std::string names = member.name;
+    while (--lines > 0) names.append("\n").append(member.name);
+    print_line(names);
   } else {
-    print_line(fmt::format("sent to {} as {}-{}, taken by {}", name(),
-                           short_id(taken.id().publisher()), taken.id().sequence(),
-                           taken.member().name()));
+    print_line(fmt::format("sent to {} as {}-{}, taken by {}", name(), short_id(first.id.publisher),
+                           first.id.sequence, member.name));
   }
 }
 
-// A daemon of an earlier version counts nobody.
-std::string PublishReport::shortfall(const control::Published& published) const {
-  const std::uint64_t members = published.members();
+std::string PublishReport::shortfall(const PublishResult& published) const {
+  const std::uint64_t members = published.members_reached.value_or(0);
   if (members >= command_.require) return {};
   std::string text = fmt::format("{} {} it, fewer than the {} required", counted(members, "member"),
                                  members == 1 ? "has" : "have", command_.require);
@@ -193,45 +178,44 @@ std::string PublishReport::shortfall(const control::Published& published) const 
   return text;
 }
 
-json::object PublishReport::to_json(const control::Published& published) const {
+json::object PublishReport::to_json(const PublishResult& published) const {
   json::object object;
   put_group(object, group_);
-  object["id"] = tools::to_json(published.id());
-  if (published.epoch() != 0) {
-    object["epoch"] = published.epoch();
-    object["position"] = published.position();
+  object["id"] = tools::to_json(published.id);
+  if (published.epoch != 0) {
+    object["epoch"] = published.epoch;
+    object["position"] = published.position;
   }
-  object["stored"] = is_stored(published);
-  if (published.duplicate()) object["duplicate"] = true;
-  if (!published.stored_in().empty()) object["stored_in"] = published.stored_in();
-  if (published.no_subscribers()) object["no_subscribers"] = true;
-  if (published.out_of_reach()) object["out_of_reach"] = true;
-  object["ack"] = ack_name(command_.ack());
-  if (command_.ack() == wire::AckMode::members) put_reach(object, published);
-  if (published.has_root())
-    object["root"] = tools::to_json(published.root());
+  object["stored"] = published.persisted;
+  if (published.duplicate) object["duplicate"] = true;
+  if (!published.stored_in.empty()) object["stored_in"] = published.stored_in;
+  if (published.no_subscribers) object["no_subscribers"] = true;
+  if (published.out_of_reach) object["out_of_reach"] = true;
+  object["ack"] = ack_name(command_.options.ack);
+  if (command_.options.ack == Ack::members) put_reach(object, published);
+  if (published.root)
+    object["root"] = tools::to_json(*published.root);
   else
     object["root"] = nullptr;
   return object;
 }
 
-std::string PublishReport::text_of(const control::Published& published) const {
-  if (published.duplicate())
+std::string PublishReport::text_of(const PublishResult& published) const {
+  if (published.duplicate)
     return fmt::format("{} already has a message with this id, at #{}",
-                       published.stored_in().empty() ? name() : published.stored_in(),
-                       published.position());
+                       published.stored_in.empty() ? name() : published.stored_in,
+                       published.position);
   std::string text = fmt::format("published to {} as {}-{}", name(),
-                                 short_id(published.id().publisher()), published.id().sequence());
-  if (is_stored(published))
-    text +=
-        fmt::format(", stored{} at #{}", place_text(published.stored_in()), published.position());
-  if (!published.has_root()) return text;
-  const bool acknowledged = command_.ack() != wire::AckMode::none;
+                                 short_id(published.id.publisher), published.id.sequence);
+  if (published.persisted)
+    text += fmt::format(", stored{} at #{}", place_text(published.stored_in), published.position);
+  if (!published.root) return text;
+  const bool acknowledged = command_.options.ack != Ack::none;
   text += fmt::format(", {} its root {}", acknowledged ? "acknowledged by" : "sent to",
-                      published.root().name());
-  return command_.ack() == wire::AckMode::members ? text + reach_text(published) : text;
+                      published.root->name);
+  return command_.options.ack == Ack::members ? text + reach_text(published) : text;
 }
 
-std::string PublishReport::name() const { return display_name(parse_group(command_.group), ""); }
+std::string PublishReport::name() const { return parse_group(command_.group).to_string(); }
 
 }  // namespace canopy::tools

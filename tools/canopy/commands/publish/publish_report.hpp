@@ -10,29 +10,28 @@ namespace canopy::tools {
 class PublishReport {
  public:
   // `group` has its creator filled in.
-  PublishReport(const PublishCommand& command, wire::GroupName group, bool as_json);
+  PublishReport(const PublishCommand& command, GroupName group, bool as_json);
 
-  void published(const control::Published& first, std::uint32_t count);
-  void taken(const control::Taken& taken) const;
-  // Of a batch of anycasts.
-  void taken(const control::Published& first, std::uint32_t lines) const;
+  void published(const PublishResult& first, std::uint32_t count);
+  // Of anycasts.
+  void taken(const PublishResult& first, std::uint32_t lines) const;
   void discarded(std::uint32_t count);  // by --allow-empty
   void finish() const;
 
   // Explains why the message fails --require. Empty if it does not.
-  std::string shortfall(const control::Published& published) const;
+  std::string shortfall(const PublishResult& published) const;
   std::string name() const;
 
  private:
-  std::string absence_text(const control::Published& published) const;
+  std::string absence_text(const PublishResult& published) const;
   std::string summary() const;
   std::string storage_summary() const;
-  void print_each(control::Published published, std::uint32_t lines) const;
-  boost::json::object to_json(const control::Published& published) const;
-  std::string text_of(const control::Published& published) const;
+  void print_each(PublishResult published, std::uint32_t lines) const;
+  boost::json::object to_json(const PublishResult& published) const;
+  std::string text_of(const PublishResult& published) const;
 
   const PublishCommand& command_;
-  wire::GroupName group_;
+  GroupName group_;
   bool json_;
   std::uint64_t published_ = 0;
   std::uint64_t discarded_ = 0;

@@ -4,6 +4,7 @@
 
 #include <canopy/durable.hpp>
 
+#include "canopy/daemon/subscriber.hpp"
 #include "canopy/output/output.hpp"
 
 namespace canopy::tools {
@@ -20,69 +21,72 @@ std::string_view line_payload(const Buffer& content) {
 
 }  // namespace
 
-void ResumedImport::note(std::uint64_t number, std::uint32_t count,
-                         const control::Published& outcome, const client::PublishBacklog& backlog) {
-  if (!outcome.duplicate()) first_new_ = std::min(first_new_, number);
-  if (number >= first_new_ || outcome.position() == 0 || !may_read_ || !problem_.empty()) return;
+void ResumedImport::note(std::uint64_t number, std::uint32_t count, const PublishResult& outcome,
+                         const client::PublishBacklog& backlog) {
+  if (!outcome.duplicate) first_new_ = std::min(first_new_, number);
+  if (number >= first_new_ || outcome.position == 0 || !may_read_ || !problem_.empty()) return;
   for (std::uint32_t i = 0; i < count; ++i) {
     const Line line{number + i, backlog.content(number + i)};
     bytes_ += skipped_line_overhead + line.content.size();
-    skipped_[outcome.position() + i] = line;
+    skipped_[outcome.position + i] = line;
   }
-  if (log_.empty()) log_ = outcome.stored_in();
+  if (log_.empty()) log_ = outcome.stored_in;
 }
 
 bool ResumedImport::is_full() const noexcept { return bytes_ >= skipped_bytes_max; }
 
-void ResumedImport::compare(Context& context, const wire::GroupName& group,
+void ResumedImport::compare(Context& context, const GroupName& group,
                             const PublishCommand& command) {
   bytes_ = 0;
   compared_.merge(std::exchange(skipped_, {}));
   if (compared_.empty()) return;
   if (log_.empty()) log_ = group.name;
-  auto request =
-      control::group_request(&control::Request::mutable_join, {log_, group.creator}, command.token);
-  control::Join& join = *request.header.mutable_join();
-  join.set_no_anycast(true);
-  join.set_until_end(true);
-  join.set_from_kind(static_cast<std::uint32_t>(ReplayStart::Kind::position));
-  join.set_from_value(compared_.begin()->first);
-  read_failure_.reset();
-  const std::uint64_t id = context.client.start(
-      std::move(request),
-      [this, subject = group.name](const control::AnswerEnvelope& answer, bool) {
-        if (answer.header.has_message()) on_stored(subject, answer);
-        if (answer.header.has_failure()) read_failure_ = answer.header.failure();
-        if (answer.header.has_done() || !problem_.empty()) compared_.clear();
-      });
-  while (!compared_.empty() && !read_failure_) {
-    const auto progress = [this, left = compared_.size()] {
-      return compared_.size() != left || read_failure_;
-    };
-    if (!context.client.run(progress, context.deadline()))
-      throw Failure("timed out comparing the skipped lines with the log");
-  }
-  context.client.cancel(id);
-  if (!read_failure_) return;
-  const std::string text =
-      "cannot compare the skipped lines with the log: " + read_failure_->text();
-  if (static_cast<errc>(read_failure_->error()) != errc::denied)
-    throw Failure(text, read_failure_->error());
+  const error_code error = read_log(context, group, command.token);
+  compared_.clear();
+  if (!error) return;
+  const std::string text = "cannot compare the skipped lines with the log: " + error.message();
+  if (error != errc::denied) throw Failure(text, to_failure(error));
   complain("warning: " + text);
   may_read_ = false;
-  compared_.clear();
 }
 
-void ResumedImport::on_stored(const std::string& subject, const control::AnswerEnvelope& stored) {
-  const std::uint64_t position = stored.header.message().position();
+error_code ResumedImport::read_log(const Context& context, const GroupName& group,
+                                   const std::string& token) {
+  std::optional<error_code> end;
+  bool has_events = false;
+  const Subscriber log(context.client, {log_, group.creator},
+                       {.accept_anycast = false,
+                        .token = token,
+                        .from = ReplayStart{ReplayStart::Kind::position, compared_.begin()->first},
+                        .until_end = true},
+                       {}, [&](error_code error) {
+                         if (error) end = error;
+                         has_events = true;
+                       });
+  while (!compared_.empty() && problem_.empty()) {
+    if (!context.client.run([&] { return has_events; }, context.deadline()))
+      throw Failure("timed out comparing the skipped lines with the log");
+    if (end) return *end;
+    const auto taken = log.queue().poll(wire::batch_count_max, [&] { has_events = true; });
+    has_events = taken.has_more;
+    for (const Event& event : taken.events) {
+      if (const auto* message = std::get_if<Message>(&event)) on_stored(group.name, *message);
+      if (const auto* detached = std::get_if<Detached>(&event)) return detached->reason;
+    }
+  }
+  return {};
+}
+
+void ResumedImport::on_stored(const std::string& subject, const Message& stored) {
+  if (!problem_.empty()) return;
+  const std::uint64_t position = stored.position;
   compared_.erase(compared_.begin(), compared_.lower_bound(position));
   const auto found = compared_.extract(position);
   if (!found) return;
   const Line& line = found.mapped();
-  const std::string& name = stored.header.matched_name();
-  const std::string_view before = line_payload(stored.body);
+  const std::string_view before = stored.payload.view();
   const std::string_view now = line_payload(line.content);
-  if ((name.empty() ? log_ : name) != subject) {
+  if (stored.group.name != subject) {
     problem_ = fmt::format(
         "lines were skipped, because this --id was used for another subject of {}: publish them "
         "with a new id",

@@ -109,8 +109,6 @@ class Receiving {
         printer_(queues.context(), command) {}
 
   int run() {
-    // A connection counts as lost only after the daemon has answered on it.
-    if (command_.wait_seconds != 0) queues_.context().client.version(queues_.context().deadline());
     while (received_ < command_.messages_max) {
       Client& client = queues_.context().client;
       const auto asked = steady_clock::now();

@@ -37,8 +37,6 @@ class QueueWorker {
   }
 
   int run() {
-    // A connection counts as lost only after the daemon has answered on it.
-    context_.client.version(context_.deadline());
     try {
       while (!stop_requested() && (command_.count == 0 || done_ < command_.count)) {
         boost::json::object answer = receive();

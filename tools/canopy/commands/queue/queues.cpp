@@ -146,7 +146,7 @@ class Listing {
     }
   }
 
-  // Asks for the counts that the page lacks. Daemons up to release ae117b8c send none.
+  // Asks for the counts that the page lacks.
   void count() {
     std::size_t next = 0;
     std::size_t under_way = 0;

@@ -2,13 +2,14 @@
 #include <csignal>
 #include <map>
 #include <memory>
-#include <set>
 
 #include <boost/asio/signal_set.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <canopy/pattern.hpp>
 
+#include "canopy/daemon/subscriber.hpp"
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
@@ -35,9 +36,9 @@ constexpr std::uint64_t parallel_max = 1024;
 constexpr std::uint32_t cut_status = 125;  // the command wrote too much
 
 // For the command's environment: whose it is, however it has been started.
-std::string mark_of(const control::MessageId& id) {
-  return fmt::format("CANOPY_REQUEST={}-{:x}-{}", to_hex(id.publisher()), id.incarnation(),
-                     id.sequence());
+std::string mark_of(const MessageId& id) {
+  return fmt::format("CANOPY_REQUEST={}-{:x}-{}", id.publisher.to_hex(), id.incarnation,
+                     id.sequence);
 }
 
 class Replying {
@@ -50,60 +51,66 @@ class Replying {
         children_(context.client.io(), SIGCHLD) {
     watch_children();
   }
+  ~Replying() { client_.close(); }
 
   int run() {
-    context_.client.prefer_majority();
-    Client::Deadline deadline;
-    if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
-    const bool in_time = context_.client.retry(
-        DaemonService::groups, [&] { return serve(deadline); }, stop_requested, deadline);
+    client_.survive_outages();
+    subscriber_.emplace(client_, group_,
+                        JoinOptions{.accept_anycast = false,
+                                    .requests = command_.parallel,
+                                    .token = command_.token,
+                                    .name = fmt::format("canopy reply, pid {}", ::getpid())},
+                        client::SubscriberTerms{.rejoined = [this](GroupMode) { print_joined(); }},
+                        [this](error_code error) { on_joined(error); });
+    const bool in_time = serve(context_.timeout ? context_.deadline() : Client::Deadline());
     running_.clear();
-    if (enough() || (command_.count == 0 && joined_)) return 0;
+    const bool has_joined = subscriber_->has_joined();
+    if (enough() || (command_.count == 0 && has_joined)) return 0;
     if (in_time) return 1;
-    throw Failure(
-        joined_ ? fmt::format("{} of {} replies were sent before --timeout expired", given_,
-                              command_.count)
-                : fmt::format("could not join {} in time: try a longer --timeout", command_.group));
+    throw Failure(has_joined ? fmt::format("{} of {} replies were sent before --timeout expired",
+                                           given_, command_.count)
+                             : fmt::format("could not join {} in time: try a longer --timeout",
+                                           command_.group));
   }
 
  private:
   // Returns false if the deadline comes first.
   bool serve(Client::Deadline deadline) {
-    reply_bytes_max_ = context_.payload_limit().bytes;
-    auto request = control::group_request(&control::Request::mutable_join, group_, command_.token);
-    request.header.mutable_join()->set_no_anycast(true);
-    request.header.mutable_join()->set_requests(static_cast<std::uint32_t>(command_.parallel));
-    // With a window, a daemon that stops waits for the replies. Requests do not count towards it.
-    request.header.mutable_join()->set_work_window(1);
-    join_ = context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer,
-                                                             bool) { dispatch(answer); });
-    try {
-      const bool in_time =
-          context_.client.run([this] { return stop_requested() || enough(); }, deadline);
-      if (stop_requested() && takes_requests_) finish_requests();
-      return in_time;
-    } catch (const Failure&) {
-      // Requests end with the subscription that they came by.
-      running_.clear();
-      ended_.clear();
-      unacknowledged_ = 0;
-      throw;
+    const auto is_over = [this] { return stop_requested() || enough(); };
+    while (client_.run([&] { return is_over() || has_events_ || end_; }, deadline)) {
+      if (stop_requested()) finish_requests();
+      if (is_over()) return true;
+      if (end_) about(command_.group, [this] { throw to_failure(end_); });
+      take_events();
     }
+    return false;
   }
 
   // Takes no more requests, and gives the running commands their grace. The end of the connection
   // passes the rest on to other responders.
   void finish_requests() {
-    control::Progress progress;
-    control::WorkDone& work = *progress.add_work();
-    work.set_join(join_);
-    work.set_hand_back(true);
-    Client& client = context_.client;
-    if (!client.notify(control::request(&control::Request::mutable_progress, progress))) return;
-    while ((takes_requests_ || !running_.empty() || unacknowledged_ != 0) && !client.hung_up() &&
-           !stop_overdue()) {
-      client.io().restart();
-      client.io().run_one_for(std::chrono::milliseconds(50));
+    if (!subscriber_->has_joined()) return;
+    subscriber_->subscription().drain();
+    while ((!end_ || !running_.empty() || unacknowledged_ != 0) && !client_.hung_up() &&
+           !stop_overdue())
+      has_events_ ? take_events() : client_.wait_for_event();
+  }
+
+  void on_joined(error_code error) {
+    end_ = error;
+    if (error) return;
+    print_joined();
+    has_events_ = true;
+  }
+
+  void take_events() {
+    has_events_ = false;
+    const auto taken = subscriber_->queue().poll(parallel_max, [this] { has_events_ = true; });
+    has_events_ |= taken.has_more;
+    for (const Event& event : taken.events) {
+      if (const auto* message = std::get_if<Message>(&event)) on(*message);
+      if (const auto* ended = std::get_if<RequestEnded>(&event)) on(*ended);
+      if (const auto* detached = std::get_if<Detached>(&event)) end_ = detached->reason;
     }
   }
 
@@ -132,139 +139,103 @@ class Replying {
     return object;
   }
 
-  void dispatch(const control::AnswerEnvelope& answer) {
-    if (answer.header.has_handed_back() || answer.header.has_failure()) takes_requests_ = false;
-    if (answer.header.has_failure() && joined_ && stop_requested()) return running_.clear();
-    about(command_.group, [&] { throw_if_failure(answer); });
-    if (answer.header.has_joined()) on(answer.header.joined());
-    if (answer.header.has_message()) on(answer.header.message(), answer.content());
-    if (answer.header.has_request_ended()) on(answer.header.request_ended());
-  }
-
-  void on(const control::Joined& joined) {
-    joined_ = true;
-    takes_requests_ = joined.takes_work_back();
+  void print_joined() const {
     if (!context_.json) return complain(fmt::format("joined {}, replies", command_.group));
     json::object object = event("joined");
-    object["group_id"] = to_hex(joined.group_id());
+    object["group_id"] = id_of(group_).to_hex();
     print_json(object);
   }
 
-  void on(const control::Message& message, const wire::Content& content) {
-    if (!message.has_reply_within_ms() || enough()) return;
+  // A request that is dropped without a reply is declined.
+  void on(const Message& request) {
     // The daemon sends the next request before the last reply has been acknowledged.
-    if (command_.count > 0 && given_ + unacknowledged_ >= command_.count)
-      return decline(message.id());
-    print_request(message, content);
-    if (command_.text) return reply(message.id(), 0, *command_.text);
+    if (!request.request || (command_.count > 0 && given_ + unacknowledged_ >= command_.count))
+      return;
+    print_request(request);
+    if (command_.text) return reply(request, 0, *command_.text);
     try {
-      start(message, content);
+      start(request);
     } catch (const Failure& failure) {
       complain(failure.what());
-      decline(message.id());
     }
   }
 
-  void print_request(const control::Message& message, const wire::Content& content) const {
-    const std::string_view payload = content.payload.view();
+  void print_request(const Message& request) const {
+    const std::string_view payload = request.payload.view();
     if (!context_.json) return print_line(escaped(payload));
     json::object object = event("request");
-    object["id"] = to_json(message.id());
-    object["to_one"] = message.anycast();
-    object["reply_within_ms"] = message.reply_within_ms();
-    put_headers(object, content.headers);
+    object["id"] = to_json(request.id);
+    object["to_one"] = request.anycast;
+    object["reply_within_ms"] = request.request->within.count();
+    put_headers(object, request.headers);
     put_bytes(object, "payload", payload);
     print_json(object);
   }
 
-  void start(const control::Message& message, const wire::Content& content) {
-    running_[from_proto(message.id())] = std::make_unique<ShellCommand>(
-        context_.client.io(), *command_.exec, mark_of(message.id()), content.payload.view(),
-        reply_bytes_max_, [this, id = message.id()](const ShellCommand::Result& result) {
-          const auto child = running_.extract(from_proto(id));  // lives until this is over
-          if (ended_.erase(from_proto(id)) != 0) return;
-          finish(id, result);
+  void start(const Message& request) {
+    running_[request.id] = std::make_unique<ShellCommand>(
+        client_.io(), *command_.exec, mark_of(request.id), request.payload.view(),
+        context_.payload_limit().bytes, [this, request](const ShellCommand::Result& result) {
+          const auto child = running_.extract(request.id);  // lives until this is over
+          if (!request.request->handle->over()) finish(request, result);
         });
   }
 
-  void finish(const control::MessageId& id, const ShellCommand::Result& result) {
+  void finish(const Message& request, const ShellCommand::Result& result) {
     // A service manager signals the commands too. Another responder can do better.
     if (stop_requested() && (result.status == 128 + SIGTERM || result.status == 128 + SIGINT))
-      return decline(id);
+      return;
     if (result.cut) {
       complain(fmt::format("{}: the command wrote more than {} bytes, and was killed",
-                           command_.group, reply_bytes_max_));
-      return reply(id, cut_status, "the command's output exceeds the reply size limit");
+                           command_.group, context_.payload_limit().bytes));
+      return reply(request, cut_status, "the command's output exceeds the reply size limit");
     }
-    reply(id, static_cast<std::uint32_t>(result.status), result.output);
+    reply(request, static_cast<std::uint32_t>(result.status), result.output);
   }
 
-  void on(const control::RequestEnded& ended) {
-    const auto child = running_.find(from_proto(ended.id()));
-    if (child != running_.end()) {
-      ended_.insert(from_proto(ended.id()));
-      child->second->kill();
-    }
-    tell_end(ended.id(), ended.text());
+  void on(const RequestEnded& ended) {
+    if (const auto child = running_.find(ended.id); child != running_.end()) child->second->kill();
+    tell_end(ended.id, ended.reason);
   }
 
-  void tell_end(const control::MessageId& id, const std::string& text) const {
-    const std::string name = fmt::format("{}-{}", short_id(id.publisher()), id.sequence());
+  void tell_end(const MessageId& id, error_code reason) const {
+    const std::string name = fmt::format("{}-{}", short_id(id.publisher), id.sequence);
     if (!context_.json)
-      return complain(fmt::format("{}: request {}: {}", command_.group, name, text));
+      return complain(fmt::format("{}: request {}: {}", command_.group, name, reason.message()));
     json::object object = event("ended");
     object["id"] = to_json(id);
-    object["text"] = text;
+    object["text"] = reason.message();
     print_json(object);
   }
 
-  control::Reply reply_to(const control::MessageId& id) const {
-    control::Reply reply;
-    reply.set_join(join_);
-    *reply.mutable_request() = id;
-    return reply;
-  }
-
-  void decline(const control::MessageId& id) {
-    control::Reply reply = reply_to(id);
-    reply.set_decline(true);
-    context_.client.start(
-        control::request(&control::Request::mutable_reply, std::move(reply), content_body({}, {})),
-        [](const control::AnswerEnvelope&, bool) {});
-  }
-
-  void reply(const control::MessageId& id, std::uint32_t status, std::string_view text) {
-    control::Reply reply = reply_to(id);
-    reply.set_status(status);
+  void reply(const Message& request, std::uint32_t status, std::string_view text) {
     ++unacknowledged_;
-    context_.client.start(control::request(&control::Request::mutable_reply, std::move(reply),
-                                           content_body(command_.headers, text)),
-                          [this, id, status](const control::AnswerEnvelope& answer, bool) {
-                            --unacknowledged_;
-                            if (const auto* failure = control::get_if<control::Failure>(answer))
-                              return tell_end(id, failure->text());
-                            ++given_;
-                            if (!context_.json) return;
-                            json::object object = event("replied");
-                            object["id"] = to_json(id);
-                            object["status"] = status;
-                            print_json(object);
-                          });
+    client_.library().reply(
+        request.request->handle, Payload(text), {command_.headers, status},
+        client::posted<>(client_.io(), [this, id = request.id, status](error_code error) {
+          --unacknowledged_;
+          if (error) return tell_end(id, error);
+          ++given_;
+          if (!context_.json) return;
+          json::object object = event("replied");
+          object["id"] = to_json(id);
+          object["status"] = status;
+          print_json(object);
+        }));
   }
 
   Context& context_;
+  Client& client_ = context_.client;
   const ReplyCommand& command_;
-  wire::GroupName group_;
+  GroupName group_;
   StopSignals signals_;
   asio::signal_set children_;
-  std::uint64_t join_ = 0;  // the request by which it has joined
-  std::map<wire::MessageId, std::unique_ptr<ShellCommand>> running_;
-  std::set<wire::MessageId> ended_;  // of these, those that nobody waits for
   std::uint64_t given_ = 0;
   std::uint64_t unacknowledged_ = 0;  // replies
-  std::size_t reply_bytes_max_ = 0;
-  bool joined_ = false;
-  bool takes_requests_ = false;  // and the daemon can be asked to send no more
+  bool has_events_ = false;
+  error_code end_;  // of the subscription
+  std::optional<Subscriber> subscriber_;
+  std::map<MessageId, std::unique_ptr<ShellCommand>> running_;
 };
 
 int run_reply(Context& context, const ReplyCommand& command) {

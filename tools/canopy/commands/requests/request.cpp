@@ -18,7 +18,6 @@
 namespace canopy::tools {
 
 namespace json = boost::json;
-using namespace std::chrono_literals;
 
 namespace {
 
@@ -31,8 +30,6 @@ struct RequestCommand : GroupCommand {
 };
 
 constexpr std::uint64_t replies_max = 1000;  // that the daemon keeps
-// The daemon keeps the deadline; this is how long its answer may take then.
-constexpr Duration grace = 5s;
 
 // A terminal gets the reply's own lines and tabs. Anything else gets one escaped line.
 std::vector<std::string> reply_lines(std::string_view payload, int descriptor) {
@@ -59,92 +56,80 @@ class Requesting {
         signals_(context.client.io()) {}
 
   int run() {
-    const Buffer body =
-        content_body(command_.headers,
-                     command_.text == "-" ? read_input(context_.payload_limit()) : command_.text);
-    auto request =
-        control::group_request(&control::Request::mutable_ask, group_, command_.token, body);
-    control::Ask& ask = *request.header.mutable_ask();
-    ask.set_to_all(command_.all);
-    ask.set_replies(static_cast<std::uint32_t>(command_.replies));
+    RequestOptions options{.to = command_.all ? Audience::all : Audience::one,
+                           .headers = command_.headers,
+                           .replies = command_.replies,
+                           .token = command_.token};
     if (context_.timeout)
-      ask.set_within_ms(
-          control::to_ms(std::chrono::ceil<std::chrono::milliseconds>(*context_.timeout)));
-    context_.client.start(std::move(request), [this](const control::AnswerEnvelope& answer, bool) {
-      about(command_.group, [&] { throw_if_failure(answer); });
-      if (const auto* replied = control::get_if<control::Replied>(answer))
-        on(*replied, answer.content());
-    });
-    const bool in_time =
-        context_.client.run([this] { return ended_ || stop_requested(); }, deadline());
-    if (stop_requested()) return 1;  // the end of the connection cancels the request
-    if (!in_time) throw Failure("the daemon did not answer in time: check it with `canopy status`");
+      options.within = std::chrono::ceil<std::chrono::milliseconds>(*context_.timeout);
+    const Payload payload(command_.text == "-" ? read_input(context_.payload_limit())
+                                               : command_.text);
+    context_.client.library().request(
+        group_, payload, options, std::make_shared<wire::MessageId>(),
+        client::posted<RequestResult>(context_.client.io(),
+                                      [this](error_code error, RequestResult result) {
+                                        error_ = error;
+                                        ended_ = std::move(result);
+                                      }));
+    context_.client.run([this] { return ended_ || stop_requested(); }, {});
+    if (!ended_) return 1;  // the end of the connection cancels the request
+    for (const Reply& reply : ended_->replies) on(reply);
+    if (context_.json && ended_->id != MessageId()) print_end(*ended_);
     return status();
   }
 
  private:
-  Client::Deadline deadline() const {
-    if (!context_.timeout) return std::nullopt;
-    return std::chrono::steady_clock::now() + *context_.timeout + grace;
-  }
-
-  void on(const control::Replied& replied, const wire::Content& content) {
-    if (!replied.has_peer()) {
-      ended_ = replied;
-      if (context_.json) print_end(replied);
-      return;
-    }
-    ++(replied.status() == 0 ? good_ : failed_);
-    repliers_.insert(replied.peer().id());
-    if (context_.json) return print_reply(replied, content);
-    std::string_view payload = content.payload.view();
+  void on(const Reply& reply) {
+    ++(reply.status == 0 ? good_ : failed_);
+    repliers_.insert(reply.peer.id);
+    if (context_.json) return print_reply(reply);
+    std::string_view payload = reply.payload.view();
     // Lines are for people, and where there are several; else it is a command's output.
     const bool as_it_is = !command_.all && ::isatty(STDOUT_FILENO) == 0;
-    if (as_it_is && replied.status() == 0) return print(payload);
+    if (as_it_is && reply.status == 0) return print(payload);
     // Commands end what they print with the end of a line.
     if (payload.ends_with('\n')) payload.remove_suffix(1);
-    const std::string& peer = replied.peer().name();
-    if (replied.status() == 0) {
+    const std::string& peer = reply.peer.name;
+    if (reply.status == 0) {
       for (const std::string& line : reply_lines(payload, STDOUT_FILENO))
         print_line(command_.all ? fmt::format("{}\t{}", peer, line) : line);
       return;
     }
     std::string lead = fmt::format("{}: {} has failed with status {}{}", command_.group, peer,
-                                   replied.status(), payload.empty() ? "" : ": ");
+                                   reply.status, payload.empty() ? "" : ": ");
     for (const std::string& line : reply_lines(payload, STDERR_FILENO))
       complain(std::exchange(lead, "  ") + line);
   }
 
-  void print_reply(const control::Replied& replied, const wire::Content& content) const {
+  void print_reply(const Reply& reply) const {
     json::object object;
     object["event"] = "reply";
     put_group(object, group_);
-    object["id"] = to_json(replied.id());
-    object["peer"] = to_json(replied.peer());
-    object["status"] = replied.status();
-    put_headers(object, content.headers);
-    put_bytes(object, "payload", content.payload.view());
+    object["id"] = to_json(ended_->id);
+    object["peer"] = to_json(reply.peer);
+    object["status"] = reply.status;
+    put_headers(object, reply.headers);
+    put_bytes(object, "payload", reply.payload.view());
     print_json(object);
   }
 
-  void print_end(const control::Replied& end) const {
+  void print_end(const RequestResult& end) const {
     json::object object;
     object["event"] = "end";
     put_group(object, group_);
-    object["id"] = to_json(end.id());
-    if (end.has_members()) object["members"] = end.members();
-    if (command_.all) object["complete"] = end.complete();
-    object["declined"] = end.declined();
-    object["dropped"] = end.dropped();
+    object["id"] = to_json(end.id);
+    if (end.members) object["members"] = *end.members;
+    if (command_.all) object["complete"] = end.complete;
+    object["declined"] = end.declined;
+    object["dropped"] = end.dropped;
     print_json(object);
   }
 
   int status() const {
-    if (ended_->error() != 0)
-      throw Failure(fmt::format("{}: {}", command_.group, problem()), ended_->error());
-    if (ended_->dropped() != 0)
-      complain(fmt::format("{}: {} more replies were dropped", command_.group, ended_->dropped()));
-    if (command_.all && command_.replies == 0 && !ended_->complete())
+    if (error_) throw Failure(fmt::format("{}: {}", command_.group, problem()), to_failure(error_));
+    if (ended_->dropped != 0)
+      complain(fmt::format("{}: {} more replies were dropped", command_.group, ended_->dropped));
+    if (command_.all && command_.replies == 0 && !ended_->complete)
       complain(fmt::format("{}: {}", command_.group, incompleteness()));
     if (good_ < command_.replies)
       throw Failure(fmt::format("{}: {} of {} replies arrived, and all responders have finished",
@@ -154,14 +139,14 @@ class Requesting {
   }
 
   std::string incompleteness() const {
-    if (!ended_->has_members() || repliers_.size() + ended_->declined() < ended_->members())
+    if (!ended_->members || repliers_.size() + ended_->declined < *ended_->members)
       return "not every member has replied in time";
     return "all known members have answered; after a recent failure, others may still be rejoining";
   }
 
   std::string problem() const {
-    const auto error = static_cast<errc>(ended_->error());
-    if (error == errc::too_large && ended_->dropped() == 0)
+    const auto error = static_cast<errc>(error_.value());
+    if (error == errc::too_large && ended_->dropped == 0)
       return "the request is too large: it has " + context_.payload_limit().text();
     if (error == errc::timed_out && good_ != 0)
       return fmt::format("{} of {} replies arrived before the deadline", good_,
@@ -169,20 +154,21 @@ class Requesting {
     if (error == errc::timed_out)
       return "no reply before the deadline: start a responder with `canopy reply`, or raise "
              "--timeout";
-    if (error == errc::no_member && ended_->declined() != 0)
+    if (error == errc::no_member && ended_->declined != 0)
       return "no member replied: all responders declined, or none is running (see `canopy reply`)";
     if (error == errc::no_member)
       return "no member took the request: all responders are busy, or none is running (see `canopy "
              "reply`)";
-    return ended_->text();
+    return error_.message();
   }
 
   Context& context_;
   const RequestCommand& command_;
-  std::set<std::string> repliers_;  // the ids of their peers
-  wire::GroupName group_;
+  std::set<Key> repliers_;  // the ids of their peers
+  GroupName group_;
   StopSignals signals_;
-  std::optional<control::Replied> ended_;
+  std::optional<RequestResult> ended_;
+  error_code error_;
   // Replies, by what they say of themselves.
   std::uint64_t good_ = 0;
   std::uint64_t failed_ = 0;
@@ -212,7 +198,7 @@ void declare_request(Command& command) {
       throw UsageError("request: --replies must be at most " + std::to_string(replies_max));
     given.headers = parse_headers("request", given.header_words);
   });
-  add_token(command, given, &control::AccessRights::publish);
+  add_token(command, given, &AccessList::publish);
   command.check([&] { parse_group(given.group); });
   command.footer(
       "The request goes to one nearby responder (see canopy reply) that is not busy. If that one\n"

@@ -7,7 +7,7 @@ namespace canopy::tools {
 
 class PathView {
  public:
-  // Asks the daemon. The view is empty if that is of an earlier release.
+  // Asks the daemon. The view is empty if that refuses the question.
   PathView(Context& context, const std::string& group);
 
   // Whether a pattern, queue group or log gets the name.

@@ -41,53 +41,47 @@ std::string zone_label(const std::string& zone) { return zone.empty() ? "no zone
 
 }  // namespace
 
-RelayPlanView::RelayPlanView(const control::Tree& tree)
-    : tree_(tree), by_name_(static_cast<std::size_t>(tree.nodes_size())) {
+RelayPlanView::RelayPlanView(const Tree& tree) : tree_(tree), by_name_(tree.nodes.size()) {
   std::iota(by_name_.begin(), by_name_.end(), 0);
   // Shorter names come first, so that host-2 precedes host-10.
   std::ranges::sort(by_name_, {}, [this](std::size_t index) {
-    const std::string_view name = node_at(index).peer().name();
+    const std::string_view name = node_at(index).peer.name;
     return std::pair(name.size(), name);
   });
 }
 
-const control::TreeNode& RelayPlanView::node_at(std::size_t index) const {
-  return tree_.nodes(static_cast<int>(index));
-}
+const TreeNode& RelayPlanView::node_at(std::size_t index) const { return tree_.nodes[index]; }
 
 const std::string& RelayPlanView::zone_of(std::size_t index) const {
-  return node_at(index).peer().zone();
+  return node_at(index).peer.zone;
 }
 
 bool RelayPlanView::is_fed_by_parent(std::size_t index) const {
-  const control::TreeNode& node = node_at(index);
-  return index != 0 && node.answered() && node.sources().empty() && node.parent() < index;
+  const TreeNode& node = node_at(index);
+  return index != 0 && node.answered && node.sources.empty();
 }
 
 std::optional<std::size_t> RelayPlanView::sender_of(std::size_t index, std::size_t stripe) const {
-  const control::TreeNode& node = node_at(index);
-  if (is_fed_by_parent(index)) return node.parent();
-  if (index == 0 || stripe >= static_cast<std::size_t>(node.sources_size())) return std::nullopt;
-  const int source = node.sources(static_cast<int>(stripe));
-  if (source < 0 || source >= tree_.nodes_size()) return std::nullopt;
-  return static_cast<std::size_t>(source);
+  const TreeNode& node = node_at(index);
+  if (is_fed_by_parent(index)) return node.parent;
+  if (index == 0 || stripe >= node.sources.size()) return std::nullopt;
+  return node.sources[stripe];
 }
 
 std::vector<std::string> RelayPlanView::names_of(const Indices& peers) const {
   std::vector<std::string> names;
-  for (const std::size_t index : peers) names.push_back(node_at(index).peer().name());
+  for (const std::size_t index : peers) names.push_back(node_at(index).peer.name);
   return names;
 }
 
 std::string RelayPlanView::text() const {
-  if (tree_.stripes() == 0) return {};
-  const auto relays = std::ranges::count_if(tree_.nodes(), [](const control::TreeNode& node) {
-    return !node.sources().empty() && node.copies() > 0;
-  });
+  if (tree_.stripes == 0) return {};
+  const auto relays = std::ranges::count_if(
+      tree_.nodes, [](const TreeNode& node) { return !node.sources.empty() && node.copies > 0; });
   std::string out = fmt::format("\nRelay plan: the data travels in {} through {}\n",
-                                counted(tree_.stripes(), "stripe"),
+                                counted(tree_.stripes, "stripe"),
                                 counted(static_cast<std::size_t>(relays), "relay"));
-  for (std::size_t stripe = 0; stripe < tree_.stripes(); ++stripe) out += stripe_text(stripe);
+  for (std::size_t stripe = 0; stripe < tree_.stripes; ++stripe) out += stripe_text(stripe);
   return out + copies_text() + zones_text() + outsiders_text();
 }
 
@@ -111,7 +105,7 @@ std::string RelayPlanView::stripe_text(std::size_t stripe) const {
       if (zone != zone_of(sender)) names[i] += " [" + zone_label(zone) + "]";
     }
     const std::string margin = out.empty() ? title : std::string(title.size() + 2 * depth, ' ');
-    const std::string name = sender == unknown ? "?" : node_at(sender).peer().name();
+    const std::string name = sender == unknown ? "?" : node_at(sender).peer.name;
     out += wrapped_list(fmt::format("{}{} → ", margin, name), names);
     for (std::size_t i = receivers[sender].size(); i-- > 0;)
       stack.emplace_back(receivers[sender][i], depth + 1);
@@ -121,7 +115,7 @@ std::string RelayPlanView::stripe_text(std::size_t stripe) const {
 
 std::string RelayPlanView::copies_text() const {
   std::map<double, Indices, std::greater<>> senders;
-  for (const std::size_t index : by_name_) senders[node_at(index).copies()].push_back(index);
+  for (const std::size_t index : by_name_) senders[node_at(index).copies].push_back(index);
   std::string out = "\nCopies of the stream that each peer sends\n";
   for (const auto& [copies, peers] : senders)
     out += wrapped_list(fmt::format("{:6.2f}  ", copies), names_of(peers));
@@ -139,10 +133,10 @@ std::string RelayPlanView::zones_text() const {
     Zone& zone = zones[zone_of(index)];
     zone.peers.push_back(index);
     name_width = std::max(name_width, width_of(zone_label(zone_of(index))));
-    for (std::size_t stripe = 0; stripe < tree_.stripes(); ++stripe) {
+    for (std::size_t stripe = 0; stripe < tree_.stripes; ++stripe) {
       const auto sender = sender_of(index, stripe);
       if (sender && zone_of(*sender) != zone_of(index))
-        zone.copies_entering += 1.0 / tree_.stripes();
+        zone.copies_entering += 1.0 / static_cast<double>(tree_.stripes);
     }
   }
   if (zones.size() == zones.count("")) return {};
@@ -158,13 +152,13 @@ std::string RelayPlanView::zones_text() const {
 std::string RelayPlanView::outsiders_text() const {
   std::vector<Indices> children(by_name_.size());
   for (const std::size_t index : by_name_) {
-    if (is_fed_by_parent(index)) children[node_at(index).parent()].push_back(index);
+    if (is_fed_by_parent(index)) children[node_at(index).parent.value()].push_back(index);
   }
   std::string out;
   for (const std::size_t parent : by_name_) {
     if (children[parent].empty()) continue;
-    out += wrapped_list(fmt::format("  {} → ", node_at(parent).peer().name()),
-                        names_of(children[parent]));
+    out +=
+        wrapped_list(fmt::format("  {} → ", node_at(parent).peer.name), names_of(children[parent]));
   }
   return out.empty() ? out : "\nOutside the plan, fed by their parent in the tree\n" + out;
 }
@@ -173,12 +167,12 @@ std::string RelayPlanView::dot_edges() const {
   constexpr std::array colours{"blue", "darkorange", "forestgreen", "magenta",
                                "red",  "cyan4",      "purple",      "goldenrod"};
   std::string out;
-  for (std::size_t index = 1; tree_.stripes() != 0 && index < by_name_.size(); ++index) {
+  for (std::size_t index = 1; tree_.stripes != 0 && index < by_name_.size(); ++index) {
     if (is_fed_by_parent(index)) {
-      out += fmt::format("  n{} -> n{} [label=all];\n", node_at(index).parent(), index);
+      out += fmt::format("  n{} -> n{} [label=all];\n", node_at(index).parent.value(), index);
       continue;
     }
-    for (std::size_t stripe = 0; stripe < tree_.stripes(); ++stripe) {
+    for (std::size_t stripe = 0; stripe < tree_.stripes; ++stripe) {
       const auto sender = sender_of(index, stripe);
       if (!sender) continue;
       out += fmt::format("  n{0} -> n{1} [label={2} color={3} fontcolor={3}];\n", *sender, index,
@@ -190,10 +184,10 @@ std::string RelayPlanView::dot_edges() const {
 
 boost::json::array RelayPlanView::sources_json(std::size_t index) const {
   boost::json::array ids;
-  if (node_at(index).sources().empty()) return ids;
-  for (std::size_t stripe = 0; stripe < tree_.stripes(); ++stripe) {
+  if (node_at(index).sources.empty()) return ids;
+  for (std::size_t stripe = 0; stripe < tree_.stripes; ++stripe) {
     boost::json::value& id = ids.emplace_back(nullptr);
-    if (const auto sender = sender_of(index, stripe)) id = to_hex(node_at(*sender).peer().id());
+    if (const auto sender = sender_of(index, stripe)) id = node_at(*sender).peer.id.to_hex();
   }
   return ids;
 }

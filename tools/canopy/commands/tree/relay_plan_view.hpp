@@ -9,13 +9,13 @@
 
 #include <boost/json/array.hpp>
 
-#include "overlay/wire/control_messages.hpp"
+#include <canopy/inspect.hpp>
 
 namespace canopy::tools {
 
 class RelayPlanView {
  public:
-  explicit RelayPlanView(const control::Tree& tree);
+  explicit RelayPlanView(const Tree& tree);
 
   // Both are empty if the group has no relay plan.
   std::string text() const;
@@ -27,7 +27,7 @@ class RelayPlanView {
  private:
   using Indices = std::vector<std::size_t>;
 
-  const control::TreeNode& node_at(std::size_t index) const;
+  const TreeNode& node_at(std::size_t index) const;
   const std::string& zone_of(std::size_t index) const;
   bool is_fed_by_parent(std::size_t index) const;
   // The node's source, or its parent if it is outside the plan. Unset if unknown.
@@ -39,7 +39,7 @@ class RelayPlanView {
   std::string zones_text() const;
   std::string outsiders_text() const;
 
-  const control::Tree& tree_;
+  const Tree& tree_;
   Indices by_name_;  // all nodes
 };
 

@@ -10,12 +10,12 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "base/text/route_text.hpp"
 #include "canopy/commands/tree/path_view.hpp"
 #include "canopy/commands/tree/relay_plan_view.hpp"
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
-#include "clients/session/route_text.hpp"
 
 namespace canopy::tools {
 
@@ -29,23 +29,21 @@ struct TreeCommand : GroupCommand {
 
 class TreeView {
  public:
-  explicit TreeView(const control::Tree& tree)
-      : tree_(tree), children_(size()), depth_(size()), from_root_us_(size()) {
-    if (!tree.nodes().empty()) from_root_us_[0] = 0;
+  explicit TreeView(const Tree& tree) : tree_(tree), depth_(size()), from_root_us_(size()) {
+    if (!tree.nodes.empty()) from_root_us_[0] = 0;
     for (std::size_t i = 0; i < size(); ++i) {
-      const control::TreeNode& node = node_at(i);
-      const std::size_t parent = node.parent();
-      if (!node.has_parent() || parent >= i) continue;  // parents come first
-      children_[parent].push_back(i);
+      const TreeNode& node = node_at(i);
+      if (!node.parent) continue;
+      const std::size_t parent = *node.parent;  // it comes first
       depth_[i] = depth_[parent] + 1;
-      if (node.has_round_trip_us() && from_root_us_[parent])
-        from_root_us_[i] = *from_root_us_[parent] + node.round_trip_us();
+      if (node.round_trip && from_root_us_[parent])
+        from_root_us_[i] = *from_root_us_[parent] + *round_trip_us(i);
     }
   }
 
   std::string summary() const {
-    const auto members = std::count_if(tree_.nodes().begin(), tree_.nodes().end(),
-                                       [](const auto& node) { return node.member(); });
+    const auto members = std::count_if(tree_.nodes.begin(), tree_.nodes.end(),
+                                       [](const auto& node) { return node.member; });
     std::size_t forwarders = 0;
     for (std::size_t i = 0; i < size(); ++i) forwarders += is_forwarder(i) ? 1 : 0;
     const auto deepest = std::max_element(depth_.begin(), depth_.end());
@@ -65,12 +63,12 @@ class TreeView {
     };
     std::string out;
     std::vector<Line> stack;
-    if (!tree_.nodes().empty()) stack.push_back({0, "", ""});
+    if (!tree_.nodes.empty()) stack.push_back({0, "", ""});
     while (!stack.empty()) {
       const Line line = std::move(stack.back());
       stack.pop_back();
       out += line.branch + label(line.node) + "\n";
-      const auto& children = children_[line.node];
+      const auto& children = node_at(line.node).children;
       for (std::size_t i = children.size(); i-- > 0;) {
         const bool last = i + 1 == children.size();
         stack.push_back({children[i], line.indent + (last ? "   " : "│  "),
@@ -80,94 +78,93 @@ class TreeView {
     return out;
   }
 
-  RouteStateText routes() const { return describe_routes(static_cast<RouteState>(tree_.routes())); }
+  RouteStateText routes() const { return describe_routes(tree_.routes); }
 
   // Scripts read the lines of a tree, so only a terminal is told more unless a subscriber has
   // asked for a route.
   std::string route_drawing() const {
-    const auto state = static_cast<RouteState>(tree_.routes());
+    const auto state = tree_.routes;
     const bool has_routes = state == RouteState::direct || state == RouteState::mixed;
     if (state == RouteState::unknown || (!has_routes && ::isatty(STDOUT_FILENO) == 0)) return {};
     std::string out = fmt::format("\nroutes: {}\n", routes().explanation);
-    const std::string source =
-        tree_.sole_publisher().empty() ? "publisher" : tree_.sole_publisher();
-    for (const control::TreeNode& node : tree_.nodes())
-      if (node.routed()) out += fmt::format("{} ──▶ {}\n", source, node.peer().name());
+    const std::string source = tree_.sole_publisher.empty() ? "publisher" : tree_.sole_publisher;
+    for (const TreeNode& node : tree_.nodes)
+      if (node.routed) out += fmt::format("{} ──▶ {}\n", source, node.peer.name);
     return out;
   }
 
   std::string dot(const RelayPlanView& plan) const {
     std::string out = "digraph tree {\n  rankdir=TB;\n  node [shape=box];\n";
     for (std::size_t i = 0; i < size(); ++i) {
-      const control::TreeNode& node = node_at(i);
-      out += fmt::format("  n{} [label=\"{}\\n{}\"{}];\n", i, dot_escaped(node.peer().name()),
-                         short_id(node.peer().id()), node.member() ? " style=bold" : "");
-      if (node.routed()) out += fmt::format("  publishers -> n{} [style=bold];\n", i);
+      const TreeNode& node = node_at(i);
+      out += fmt::format("  n{} [label=\"{}\\n{}\"{}];\n", i, dot_escaped(node.peer.name),
+                         short_id(node.peer.id), node.member ? " style=bold" : "");
+      if (node.routed) out += fmt::format("  publishers -> n{} [style=bold];\n", i);
     }
     out += plan.dot_edges();
-    if (tree_.stripes() != 0) out += "  edge [style=dotted color=gray constraint=false];\n";
+    if (tree_.stripes != 0) out += "  edge [style=dotted color=gray constraint=false];\n";
     for (std::size_t i = 0; i < size(); ++i)
-      for (const std::size_t child : children_[i]) out += fmt::format("  n{} -> n{};\n", i, child);
+      for (const std::size_t child : node_at(i).children)
+        out += fmt::format("  n{} -> n{};\n", i, child);
     return out + "}\n";
   }
 
   json::object to_json(const RelayPlanView& plan) const {
     json::array nodes;
     for (std::size_t i = 0; i < size(); ++i) {
-      const control::TreeNode& node = node_at(i);
-      json::object object = tools::to_json(node.peer());
+      const TreeNode& node = node_at(i);
+      json::object object = tools::to_json(node.peer);
       object["root"] = i == 0;
-      object["member"] = node.member();
+      object["member"] = node.member;
       object["forwarder"] = is_forwarder(i);
-      object["answered"] = node.answered();
-      object["denied"] = node.denied();
-      object["routed"] = node.routed();
+      object["answered"] = node.answered;
+      object["denied"] = node.denied;
+      object["routed"] = node.routed;
       json::array& slow = object["slow_consumers"].emplace_array();
-      for (const control::SlowConsumer& consumer : node.slow_consumers())
-        slow.push_back(json::object{{"name", consumer.name()},
-                                    {"state", consumer.lagging() ? "lagging" : "limiting"}});
+      for (const SlowConsumer& consumer : node.slow_consumers)
+        slow.push_back(json::object{{"name", consumer.name},
+                                    {"state", consumer.lagging ? "lagging" : "limiting"}});
       if (i == 0)
         object["parent"] = nullptr;
       else
-        object["parent"] = to_hex(node_at(node.parent()).peer().id());
+        object["parent"] = node_at(node.parent.value()).peer.id.to_hex();
       json::array children;
-      for (const std::size_t child : children_[i])
-        children.push_back(json::value(to_hex(node_at(child).peer().id())));
+      for (const std::size_t child : node_at(i).children)
+        children.push_back(json::value(node_at(child).peer.id.to_hex()));
       object["children"] = std::move(children);
       object["depth"] = depth_[i];
       object["round_trip_us"] = number_or_null(i == 0 ? std::nullopt : round_trip_us(i));
       object["root_round_trip_us"] = number_or_null(from_root_us_[i]);
       object["sources"] = plan.sources_json(i);
-      object["copies"] = node.has_copies() ? json::value(node.copies()) : json::value(nullptr);
+      object["copies"] = node.copies;
       nodes.push_back(std::move(object));
     }
     json::object object;
-    put_group(object, from_proto(tree_.group()));
-    object["group_id"] = to_hex(tree_.group_id());
-    object["mode"] = text_of(control::mode_of(tree_.mode()));
-    object["complete"] = tree_.complete();
-    object["stripes"] = tree_.stripes();
+    put_group(object, tree_.group);
+    object["group_id"] = tree_.group_id.to_hex();
+    object["mode"] = to_string(tree_.mode);
+    object["complete"] = tree_.complete;
+    object["stripes"] = tree_.stripes;
     object["routes"] = routes().name;
-    object["sole_publisher"] = tree_.sole_publisher();
+    object["sole_publisher"] = tree_.sole_publisher;
     object["nodes"] = std::move(nodes);
     return object;
   }
 
  private:
-  std::size_t size() const { return static_cast<std::size_t>(tree_.nodes_size()); }
-  const control::TreeNode& node_at(std::size_t index) const {
-    return tree_.nodes(static_cast<int>(index));
-  }
+  std::size_t size() const { return tree_.nodes.size(); }
+  const TreeNode& node_at(std::size_t index) const { return tree_.nodes[index]; }
 
-  std::optional<std::uint32_t> round_trip_us(std::size_t index) const {
-    const control::TreeNode& node = node_at(index);
-    return node.has_round_trip_us() ? std::optional(node.round_trip_us()) : std::nullopt;
+  std::optional<std::uint64_t> round_trip_us(std::size_t index) const {
+    const TreeNode& node = node_at(index);
+    if (!node.round_trip) return std::nullopt;
+    return node.round_trip->count();
   }
 
   // In the tree for others alone; the root is in any case.
   bool is_forwarder(std::size_t index) const {
-    const control::TreeNode& node = node_at(index);
-    return index > 0 && node.answered() && !node.member();
+    const TreeNode& node = node_at(index);
+    return index > 0 && node.answered && !node.member;
   }
 
   template <class Number>
@@ -189,17 +186,16 @@ class TreeView {
   }
 
   std::string label(std::size_t index) const {
-    const control::TreeNode& node = node_at(index);
-    std::string text = node.peer().name() + (node.member() ? " *" : "");
-    text += fmt::format("  {}  {}", short_id(node.peer().id()), first_address(node.peer()));
+    const TreeNode& node = node_at(index);
+    std::string text = node.peer.name + (node.member ? " *" : "");
+    text += fmt::format("  {}  {}", short_id(node.peer.id), first_address(node.peer));
     text += "  " + (index == 0 ? std::string("root") : place(index));
     if (is_forwarder(index)) text += "  forwarder";
-    for (const control::SlowConsumer& consumer : node.slow_consumers())
-      text +=
-          fmt::format("  [{}: {}]", consumer.lagging() ? "lagging" : "limiting", consumer.name());
-    if (node.denied())
+    for (const SlowConsumer& consumer : node.slow_consumers)
+      text += fmt::format("  [{}: {}]", consumer.lagging ? "lagging" : "limiting", consumer.name);
+    if (node.denied)
       text += "  (denied)";
-    else if (!node.answered())
+    else if (!node.answered)
       text += "  (no answer)";
     return text;
   }
@@ -213,16 +209,15 @@ class TreeView {
     return out;
   }
 
-  const control::Tree& tree_;
-  std::vector<std::vector<std::size_t>> children_;
+  const Tree& tree_;
   std::vector<std::size_t> depth_;
   std::vector<std::optional<std::uint64_t>> from_root_us_;  // round trips, where all are known
 };
 
-control::Tree ask_for_tree(Context& context, const TreeCommand& command) {
-  const auto question = control::group_request(&control::Request::mutable_tree,
-                                               parse_group(command.group), command.token);
-  return about(command.group, [&] { return context.ask<control::Tree>(question); });
+Tree ask_for_tree(Context& context, const TreeCommand& command) {
+  return about(command.group, [&] {
+    return context.ask<Tree>(client::tree, parse_group(command.group), command.token);
+  });
 }
 
 // Scripts test for a group with the exit status, so this remains a failure.
@@ -260,14 +255,14 @@ struct Unknown {
 };
 
 // And why: a line each.
-std::vector<std::string> what_is_missing(const control::Tree& tree) {
+std::vector<std::string> what_is_missing(const Tree& tree) {
   Unknown silent;
   Unknown denied;
-  for (const control::TreeNode& node : tree.nodes()) {
-    if (node.denied()) {
-      denied.add(node.peer().name());
-    } else if (!node.answered()) {
-      silent.add(node.peer().name());
+  for (const TreeNode& node : tree.nodes) {
+    if (node.denied) {
+      denied.add(node.peer.name);
+    } else if (!node.answered) {
+      silent.add(node.peer.name);
     }
   }
   std::vector<std::string> lines;
@@ -284,7 +279,7 @@ std::vector<std::string> what_is_missing(const control::Tree& tree) {
 
 int run_tree(Context& context, const TreeCommand& command) {
   const std::string cluster = cluster_name(context);
-  control::Tree tree;
+  Tree tree;
   try {
     tree = ask_for_tree(context, command);
   } catch (const Failure& failure) {
@@ -306,9 +301,8 @@ int run_tree(Context& context, const TreeCommand& command) {
   } else if (command.dot) {
     print(view.dot(plan));
   } else {
-    print_line(fmt::format("{}  {}  {}, {}", display_name(from_proto(tree.group()), cluster),
-                           short_id(tree.group_id()), text_of(control::mode_of(tree.mode())),
-                           view.summary()));
+    print_line(fmt::format("{}  {}  {}, {}", tree.group.to_string(cluster), short_id(tree.group_id),
+                           to_string(tree.mode), view.summary()));
     print(view.drawing());
     print(plan.text());
     print(view.route_drawing());
@@ -317,7 +311,7 @@ int run_tree(Context& context, const TreeCommand& command) {
         print("\n" + path.text());
     }
   }
-  if (tree.complete()) return 0;
+  if (tree.complete) return 0;
   for (const std::string& line : what_is_missing(tree)) complain(line);
   return 0;
 }

@@ -7,6 +7,7 @@ import itertools
 import socket
 import struct
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -18,8 +19,14 @@ PREFIX = struct.Struct(">IBBH")  # see src/overlay/wire/frame.hpp
 LENGTH_BYTES = 4
 REQUEST_KIND = 0x80
 NO_HEADERS = b"\1\0"  # see src/overlay/wire/content.hpp
-ID, JOIN, PUBLISH_BATCH = 1, 9, 26  # Request
-MORE, FAILURE, JOINED, GAP, LOST, BATCH_OUTCOME = 2, 4, 12, 14, 15, 25  # Answer
+ENTRY_SIZE = struct.Struct(">I")  # see src/overlay/wire/batch.hpp
+NAMED_ENTRY = struct.Struct(">QH")  # see src/overlay/wire/named_batch.hpp
+PROTOCOL_VERSION = 2
+ID, HELLO, JOIN, PUBLISH_BATCH = 1, 2, 9, 26  # Request
+MORE, FAILURE, JOINED, GAP, LOST, BATCH_OUTCOME, MESSAGE_BATCH = 2, 4, 12, 14, 15, 25, 26  # Answer
+MESSAGE_BATCH_TAG = b"\xd2\1"
+PROTOCOL = 1  # Hello
+BATCH_COUNT, IS_NAMED = 4, 30  # MessageBatch
 NAME, IS_PATTERN = 1, 80  # Join
 GROUP, ACK, CHAIN, COUNT = 1, 2, 4, 50  # Publish
 TEXT = 2  # Failure
@@ -54,6 +61,18 @@ def decode(data: bytes) -> dict[int, Any]:
     return fields
 
 
+def contents_of(batch: dict[int, Any], body: bytes) -> Iterator[bytes]:
+    """Splits the body of a MessageBatch."""
+    at = 0
+    while at < len(body):
+        size = len(body)
+        if batch[BATCH_COUNT] > 1:
+            size, at = ENTRY_SIZE.unpack_from(body, at)[0], at + ENTRY_SIZE.size
+        name = NAMED_ENTRY.size + NAMED_ENTRY.unpack_from(body, at)[1] if IS_NAMED in batch else 0
+        yield body[at + name:at + size]
+        at += size
+
+
 class NativeConnection(Connection):
     def __init__(self, host: int, path: Path, ledger: Ledger) -> None:
         connected = socket.socket(socket.AF_UNIX)
@@ -62,6 +81,7 @@ class NativeConnection(Connection):
         self.ids = itertools.count(1)
         self.unconfirmed: dict[int, tuple[int, int]] = {}  # number and name, by request
         self.refusals: Counter[int] = Counter()  # by name
+        self.request(HELLO, {PROTOCOL: PROTOCOL_VERSION})
 
     def request(self, kind: int, fields: dict[int, int | bytes], body: bytes = b"") -> int:
         request = next(self.ids)
@@ -89,10 +109,15 @@ class NativeConnection(Connection):
             body, end = header + header_bytes, start + LENGTH_BYTES + length
             if end > len(data):
                 break
-            if body < end:
-                self.ledger.deliver(self.host, data[body + len(NO_HEADERS):end], now)
-            else:
+            if body == end:
                 self.on_answer(decode(data[header:body]), now)
+            # Decoding the header of every single message would slow the client down.
+            elif (data.find(MESSAGE_BATCH_TAG, header, body) >= 0
+                  and (batch := decode(data[header:body]).get(MESSAGE_BATCH))):
+                for content in contents_of(decode(batch), data[body:end]):
+                    self.ledger.deliver(self.host, content[len(NO_HEADERS):], now)
+            else:
+                self.ledger.deliver(self.host, data[body + len(NO_HEADERS):end], now)
             start = end
         return start
 

@@ -25,8 +25,7 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
     case RouteState::created: return {"created", "none, because the group was created"};
     case RouteState::disabled:
       return {"disabled",
-              "none, because a peer is of an earlier release, or limits publish rates or who may "
-              "create groups"};
+              "none, because a peer limits publish rates or who may create groups"};
     case RouteState::too_many_members:
       return {"too_many_members", "none, because the group has too many members"};
     case RouteState::sole_publisher:
@@ -34,6 +33,14 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
     case RouteState::unknown: break;
   }
   return {"unknown", "unknown"};
+}
+
+constexpr RouteState routes_named(std::string_view name) noexcept {
+  using enum RouteState;
+  for (const RouteState state :
+       {direct, mixed, needs_positions, created, disabled, too_many_members, sole_publisher})
+    if (describe_routes(state).name == name) return state;
+  return unknown;
 }
 
 }  // namespace canopy
