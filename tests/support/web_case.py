@@ -17,7 +17,9 @@ from support.daemon import Daemon
 from support.waiting import DEADLINE_S, until
 
 TOKENS = {right: f"{right}-0123456789abcdef"
-          for right in ("subscribe", "read", "publish", "admin")}
+          for right in ("watch", "inspect", "work", "publish", "admin")}
+# The tokens that have each right.
+HOLDERS = {right: {right, "admin"} for right in TOKENS} | {"watch": TOKENS.keys() - {"publish"}}
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
 MARKUP = '<img src=x onerror="document.title=1">'
 

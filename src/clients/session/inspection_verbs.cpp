@@ -35,9 +35,9 @@ json::object describe_status(const Hub& hub, const Client& client, const node::H
   body["groups"] = status.groups;
   body["subscriptions"] = status.subscriptions;
   json::array& rights = body["rights"].emplace_array();
-  // This verb needs `inspect`, which implies `watch`. Tokens of ae117b8c keep the lists they had.
-  rights.emplace_back(client.may(Rights::read) ? "read" : "inspect");
-  if (client.may(Rights::work) && !client.may(Rights::admin)) rights.emplace_back("work");
+  // This verb needs `inspect`, which implies `watch`.
+  rights.emplace_back("inspect");
+  if (client.may(Rights::work)) rights.emplace_back("work");
   if (client.may(Rights::publish)) rights.emplace_back("publish");
   if (client.may(Rights::admin)) rights.emplace_back("admin");
   if (hub.queues) body["gateway"] = hub.queues->describe();

@@ -46,20 +46,10 @@ Rights right_for_any_queue(std::string_view action) {
   forbid(fmt::format("the group '{}' is reserved for the daemons{}", group.name, detail));
 }
 
-std::string needed_token(Rights wanted, const Client& client) {
-  const auto names = [&] {
-    switch (wanted) {
-      case Rights::watch: return "watch, the subscribe or the read";
-      case Rights::inspect: return "inspect or the read";
-      case Rights::consume: return "work or the read";
-      case Rights::work: return client.may(Rights::subscribe) ? "work or the publish" : "work";
-      case Rights::subscribe:
-      case Rights::read: return "read";
-      case Rights::publish: return "publish";
-      default: return "admin";
-    }
-  };
-  return fmt::format("this needs a token with the {} right", names());
+std::string needed_token(Rights wanted) {
+  const auto* const named = std::ranges::find_if(
+      right_names, [wanted](const auto& each) { return includes(each.second, wanted); });
+  return fmt::format("this needs a token with the {} right", named->first);
 }
 
 }  // namespace
@@ -104,13 +94,13 @@ bool Permissions::may_maintain(const GroupName& group) const {
 }
 
 void Permissions::refuse(Rights wanted, const GroupName& group) const {
-  forbid(needed_token(wanted, client_) +
+  forbid(needed_token(wanted) +
          (client_.scoped ? fmt::format(" for '{}'", group.to_string()) : ""));
 }
 
 void Permissions::require(Rights wanted) const {
   if (!client_.may(wanted))
-    forbid(needed_token(wanted, client_) + (client_.scoped ? ", not limited to a pattern" : ""));
+    forbid(needed_token(wanted) + (client_.scoped ? ", not limited to a pattern" : ""));
 }
 
 void Permissions::require(Rights wanted, const GroupName& group, bool is_pattern) const {
@@ -178,18 +168,14 @@ bool Permissions::is_own_inbox(const GroupName& group) const {
 }
 
 bool Permissions::may_take_work(const GroupName& group, bool is_pattern) const {
-  if (client_.may(Rights::work, group, is_pattern) || is_own_inbox(group)) return true;
-  if (!client_.may(Rights::subscribe, group, is_pattern)) return false;
-  // HTTP compares a pattern with the publish right as if it were a name.
-  return protocol_ == ClientProtocol::nats ||
-         client_.may(Rights::publish, group, is_pattern && protocol_ != ClientProtocol::http);
+  return client_.may(Rights::work, group, is_pattern) || is_own_inbox(group);
 }
 
 Rights Permissions::missing_right(const GroupName& group, const JoinOptions& options) const {
   const bool takes_work =
       options.accept_anycast || options.requests != 0 || !options.queue_group.empty();
   if (takes_work && !may_take_work(group, options.pattern)) return Rights::work;
-  if (!options.consumer.empty() && !client_.may(Rights::consume, group)) return Rights::consume;
+  if (!options.consumer.empty() && !client_.may(Rights::work, group)) return Rights::work;
   if (client_.may(Rights::watch, group, options.pattern) || is_own_inbox(group))
     return Rights::none;
   return Rights::watch;

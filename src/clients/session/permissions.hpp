@@ -15,8 +15,7 @@ namespace canopy::clients {
 
 struct Verb;
 
-// `subscribe`, `read` and `publish` keep what each protocol of ae117b8c allowed them. HTTP includes
-// WebSocket.
+// HTTP includes WebSocket.
 enum class ClientProtocol : std::uint8_t { http, control, nats };
 
 // Whether no lesser right allows this action of the gateway.

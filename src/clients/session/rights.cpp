@@ -23,6 +23,21 @@ bool is_queue_pattern(std::string_view pattern) {
   });
 }
 
+constexpr const char* rights_expected =
+    "the token must be followed by its rights: watch, work, inspect, publish, queue or admin, each "
+    "alone or as RIGHT:PATTERN";
+
+const char* unknown_right_problem(std::string_view name) {
+  const std::string lower_case = queue::lowered(name);
+  if (lower_case == "subscribe")
+    return "there is no right 'subscribe': use watch, or work if the client joins queue groups, "
+           "takes anycasts or answers requests";
+  if (lower_case == "read")
+    return "there is no right 'read': use inspect, and add work if the client uses consumers or "
+           "queue groups, takes anycasts or answers requests";
+  return rights_expected;
+}
+
 }  // namespace
 
 Rights right_named(std::string_view name) {
@@ -33,9 +48,6 @@ Rights right_named(std::string_view name) {
 }
 
 ParsedRights parse_rights(std::string_view text) {
-  constexpr const char* expected =
-      "the token must be followed by its rights: watch, work, inspect, subscribe, read, publish, "
-      "queue or admin, each alone or as RIGHT:PATTERN";
   ParsedRights parsed;
   bool has_pattern = false;
   while (!text.empty()) {
@@ -45,7 +57,7 @@ ParsedRights parse_rights(std::string_view text) {
     if (word.empty()) continue;
     const std::size_t colon = word.find(':');
     const Rights right = right_named(word.substr(0, colon));
-    if (right == Rights::none) return {.problem = expected};
+    if (right == Rights::none) return {.problem = unknown_right_problem(word.substr(0, colon))};
     if (colon == std::string_view::npos) {
       // Otherwise a damaged line end would give this token the next one's rights.
       if (has_pattern && *(word.data() - 1) != ',')
@@ -75,7 +87,7 @@ ParsedRights parse_rights(std::string_view text) {
           "a separator or quote is taken as part of a pattern: write a list as watch:a,watch:b";
   }
   if (parsed.rights == Rights::none && parsed.scoped.empty() && parsed.queues.empty())
-    parsed.problem = expected;
+    parsed.problem = rights_expected;
   return parsed;
 }
 

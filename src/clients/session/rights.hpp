@@ -16,12 +16,9 @@ enum class Rights : std::uint8_t {
   none = 0,
   watch = 1,
   publish = 2,
-  consume = 4,  // creates and moves consumers; tokens get it only as part of another right
-  inspect = watch | 8,
-  work = watch | consume | 16,
-  subscribe = watch | 32,
-  read = subscribe | inspect | consume,
-  queue = 64,  // tokens hold it as a list of patterns: see ParsedRights::queues
+  inspect = watch | 4,
+  work = watch | 8,
+  queue = 16,  // tokens hold it as a list of patterns: see ParsedRights::queues
   admin = 255,
 };
 
@@ -30,9 +27,8 @@ constexpr bool includes(Rights held, Rights wanted) noexcept {
 }
 
 inline constexpr std::pair<std::string_view, Rights> right_names[] = {
-    {"watch", Rights::watch},         {"work", Rights::work},  {"inspect", Rights::inspect},
-    {"subscribe", Rights::subscribe}, {"read", Rights::read},  {"publish", Rights::publish},
-    {"queue", Rights::queue},         {"admin", Rights::admin}};
+    {"watch", Rights::watch},     {"work", Rights::work},   {"inspect", Rights::inspect},
+    {"publish", Rights::publish}, {"queue", Rights::queue}, {"admin", Rights::admin}};
 
 // Ignores case. Returns Rights::none for an unknown name.
 Rights right_named(std::string_view name);

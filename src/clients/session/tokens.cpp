@@ -24,7 +24,7 @@ bool is_bearer_character(char c) {
          std::string_view("-._~+/=!$%&*?@^").find(c) != std::string_view::npos;
 }
 
-// "TOKEN=read,publish" is a valid line, whose token ends in "=read".
+// "TOKEN=watch,publish" is a valid line, whose token ends in "=watch".
 bool ends_in_right(std::string_view token) {
   const std::size_t equals = token.rfind('=');
   return equals != std::string_view::npos && right_named(token.substr(equals + 1)) != Rights::none;

@@ -276,7 +276,7 @@ constexpr Verb verb_table[] = {
      Verb::concerns_queue},
     {"remove-bridge", Verb::Kind::changes_group, Rights::admin, std::nullopt, remove_bridge_verb,
      Verb::concerns_queue | Verb::maintains_daemon_groups},
-    {"commit", Verb::Kind::changes_group, Rights::consume, GroupRight::join, commit_verb},
+    {"commit", Verb::Kind::changes_group, Rights::work, GroupRight::join, commit_verb},
     {"forget", Verb::Kind::changes_group, Rights::admin, GroupRight::join, forget_verb},
     {"transfers", Verb::Kind::reads_daemon, Rights::inspect, {}, transfers_verb},
     {"report-transfer", Verb::Kind::changes_group, Rights::publish, {}, report_transfer_verb},

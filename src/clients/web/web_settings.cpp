@@ -41,7 +41,7 @@ void declare_options(OptionTable& table, Settings& settings) {
   table
       .add("http-token-file", settings.token_file,
            "bearer tokens for the HTTP API and the console: one per line, followed by its rights "
-           "(watch, work, inspect, publish, queue, admin, subscribe, read); reloaded on SIGHUP")
+           "(watch, work, inspect, publish, queue, admin); reloaded on SIGHUP")
       .value_name("FILE")
       .check(check_http_file);
   table.add("http-allow-anonymous", settings.allow_anonymous,

@@ -16,7 +16,7 @@ TEST(Permissions, APublisherHasOnlyItsOwnInbox) {
   EXPECT_TRUE(permissions_of("publish").may_subscribe({"_INBOX.abc.*", ""}, options));
   for (const char* filter : {"_INBOX.>", "_INBOX.*.1", "orders"})
     EXPECT_FALSE(permissions_of("publish").may_subscribe({filter, ""}, options)) << filter;
-  EXPECT_FALSE(permissions_of("publish,subscribe:a").may_subscribe({"_INBOX.abc.*", ""}, options));
+  EXPECT_FALSE(permissions_of("publish,watch:a").may_subscribe({"_INBOX.abc.*", ""}, options));
 }
 
 TEST(Permissions, NoSpellingReachesTheDaemonsOwnGroups) {

@@ -9,14 +9,15 @@ namespace {
 
 TEST(Tokens, ReadsFilesAsEditorsSaveThem) {
   const Tokens tokens = Tokens::parse(
-      "\xef\xbb\xbf# apps\r\n\r\n  aaaaaaaaaaaaaaaa\tRead, publish # not admin\r\nbbbbbbbbbbbbbbbb "
+      "\xef\xbb\xbf# apps\r\n\r\n  aaaaaaaaaaaaaaaa\tInspect, publish # not "
+      "admin\r\nbbbbbbbbbbbbbbbb "
       "admin");
   const Client app = tokens.identify("aaaaaaaaaaaaaaaa");
-  EXPECT_TRUE(app.may(Rights::read) && app.may(Rights::publish));
+  EXPECT_TRUE(app.may(Rights::inspect) && app.may(Rights::publish));
   EXPECT_FALSE(app.may(Rights::admin));
   EXPECT_TRUE(tokens.identify("bbbbbbbbbbbbbbbb").may(Rights::publish));
   EXPECT_EQ(tokens.identify("").rights, Rights::none);
-  EXPECT_FALSE(Tokens::parse("aaaaaaaaaaaaaaaa read").still_grants(app));
+  EXPECT_FALSE(Tokens::parse("aaaaaaaaaaaaaaaa inspect").still_grants(app));
 }
 
 Client client_with(const std::string& rights) {
@@ -24,23 +25,23 @@ Client client_with(const std::string& rights) {
 }
 
 TEST(Tokens, APatternLimitsARight) {
-  const Client app = client_with("publish:orders.>, read:prices.*,subscribe:news@shop");
+  const Client app = client_with("publish:orders.>, inspect:prices.*,watch:news@shop");
   EXPECT_TRUE(app.may(Rights::publish, {"orders.eu.1", ""}));
-  EXPECT_TRUE(app.may(Rights::subscribe, {"prices.*", ""}, true));
-  EXPECT_TRUE(app.may(Rights::subscribe, {"news", "shop"}));
-  EXPECT_FALSE(app.may(Rights::publish) || app.may(Rights::read));
+  EXPECT_TRUE(app.may(Rights::watch, {"prices.*", ""}, true));
+  EXPECT_TRUE(app.may(Rights::watch, {"news", "shop"}));
+  EXPECT_FALSE(app.may(Rights::publish) || app.may(Rights::inspect));
   EXPECT_FALSE(app.may(Rights::publish, {"orders", ""}));
   EXPECT_FALSE(app.may(Rights::publish, {"orders.eu", "shop"}));
-  EXPECT_FALSE(app.may(Rights::subscribe, {"orders.eu", ""}));
-  EXPECT_FALSE(app.may(Rights::subscribe, {"prices.>", ""}, true));
-  EXPECT_FALSE(app.may(Rights::subscribe, {"*.eu", ""}, true));
-  EXPECT_TRUE(Tokens::parse("aaaaaaaaaaaaaaaa publish,read").still_grants(app));
-  EXPECT_FALSE(Tokens::parse("aaaaaaaaaaaaaaaa publish:orders.*,read").still_grants(app));
+  EXPECT_FALSE(app.may(Rights::watch, {"orders.eu", ""}));
+  EXPECT_FALSE(app.may(Rights::watch, {"prices.>", ""}, true));
+  EXPECT_FALSE(app.may(Rights::watch, {"*.eu", ""}, true));
+  EXPECT_TRUE(Tokens::parse("aaaaaaaaaaaaaaaa publish,inspect").still_grants(app));
+  EXPECT_FALSE(Tokens::parse("aaaaaaaaaaaaaaaa publish:orders.*,inspect").still_grants(app));
 }
 
 TEST(Tokens, LikelyMistakesGetAWarningWithoutTheSecret) {
   for (const char* text :
-       {"", "# secret\n", "secretsecretsecret=read,publish", "secretsecretsecret=Watch work",
+       {"", "# secret\n", "secretsecretsecret=watch,publish", "secretsecretsecret=Watch work",
         "secretsecretsecret watch:a;work:secret", "secretsecretsecret watch:a|b",
         "secretsecretsecret watch:\"a\"", "secretsecretsecret watch:a\xc2\xa0work"}) {
     const Tokens tokens = Tokens::parse(text);
@@ -51,12 +52,12 @@ TEST(Tokens, LikelyMistakesGetAWarningWithoutTheSecret) {
 }
 
 TEST(Tokens, ErrorsNameTheLineButNotTheSecret) {
-  for (const std::string line :
-       {"secret read", "secretsecretsecret", "secretsecretsecret write", "read secretsecretsecret",
-        "\"secretsecretsecret\" read", "aaaaaaaaaaaaaaaa admin",
-        "secretsecretsecret read:", "secretsecretsecret read:a..secret", "secretsecretsecret :a"}) {
+  for (const std::string line : {"secret inspect", "secretsecretsecret", "secretsecretsecret write",
+                                 "inspect secretsecretsecret", "\"secretsecretsecret\" inspect",
+                                 "aaaaaaaaaaaaaaaa admin", "secretsecretsecret inspect:",
+                                 "secretsecretsecret inspect:a..secret", "secretsecretsecret :a"}) {
     try {
-      Tokens::parse("aaaaaaaaaaaaaaaa read\n" + line);
+      Tokens::parse("aaaaaaaaaaaaaaaa inspect\n" + line);
       ADD_FAILURE() << line;
     } catch (const std::runtime_error& error) {
       const std::string message = error.what();
@@ -66,10 +67,18 @@ TEST(Tokens, ErrorsNameTheLineButNotTheSecret) {
   }
 }
 
+TEST(Tokens, TheErrorForSubscribeOrReadNamesTheReplacement) {
+  for (const char* rights : {"subscribe", "publish,Subscribe:orders.>"})
+    EXPECT_NE(parse_rights(rights).problem.find("use watch, or work"), std::string::npos) << rights;
+  for (const char* rights : {"read", "publish,READ:orders.>"})
+    EXPECT_NE(parse_rights(rights).problem.find("use inspect, and add work"), std::string::npos)
+        << rights;
+}
+
 TEST(Tokens, ADamagedFileNeverGrantsMore) {
   Random random(1);
   for (int round = 0; round < 2000; ++round) {
-    std::string text = "aaaaaaaaaaaaaaaa read\nbbbbbbbbbbbbbbbb admin\n";
+    std::string text = "aaaaaaaaaaaaaaaa inspect\nbbbbbbbbbbbbbbbb admin\n";
     text[random.below(text.size())] = static_cast<char>(random.next());
     try {
       EXPECT_FALSE(Tokens::parse(text).identify("aaaaaaaaaaaaaaaa").may(Rights::publish)) << text;

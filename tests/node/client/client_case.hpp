@@ -100,7 +100,7 @@ class ClientTest : public testing::Test {
   static constexpr const char* publish_token = "the-token-for-publishing";
 
   ClientTest() {
-    std::ofstream(path("tokens")) << admin_token << " read,publish,admin\n"
+    std::ofstream(path("tokens")) << admin_token << " admin\n"
                                   << publish_token << " publish:g,publish:a.b\n";
     ::chmod(path("tokens").c_str(), 0600);
     add_daemon({"--gateway", "127.0.0.1:0", "--data", path("data")});

@@ -270,14 +270,14 @@ class Actions(BrowserCase):
             const url = `ws://${location.host}/v1/ws?access_token=${arguments[0]}`;
             const socket = new WebSocket(url);
             socket.onopen = () => socket.send('{"op": "subscribe", "group": "watched"}');
-            """, TOKENS["read"])
+            """, TOKENS["inspect"])
         self.addCleanup(self.browser.get, "about:blank")
         self.events(self.a, "watched", "?name=%3Cimg%3E")
         joined = self.enterContext(subprocess.Popen(self.a.client("join", "watched"),
                                                     stdout=subprocess.DEVNULL))
         self.addCleanup(joined.kill)
         nats = self.enterContext(contextlib.closing(RawNats(self.a.nats_url())))
-        nats.connect(auth_token=TOKENS["read"])
+        nats.connect(auth_token=TOKENS["inspect"])
 
         def watching():
             return sorted((row[1], row[6]) for row in self.rows("#clients") if row[3] == "watched")
@@ -341,7 +341,7 @@ class Actions(BrowserCase):
         until(lambda: self.select("[name=token]"))
         self.addCleanup(self.browser.execute_script, "sessionStorage.clear(); location.reload()")
         for page, name, text in self.pages():
-            self.visit(self.a, page, name, token="read")
+            self.visit(self.a, page, name, token="inspect")
             self.see(text)
             changing = [label for label in self.select("main button")
                         if label.endswith("…") or label in ("Send", "Publish", "Peek")]

@@ -32,7 +32,7 @@ class ConsoleApi(WebCase):
                     for each in bridges["bridges"]]
 
         until(lambda: [row[3] for row in listed(self.a.ok("/v1/bridges"))] == [1, 1])
-        bridges = listed(self.a.ok("/v1/bridges", token="read"))
+        bridges = listed(self.a.ok("/v1/bridges", token="inspect"))
         self.assertEqual(bridges, listed(json.loads(self.a.cli("bridge", "list", "--json"))))
         for _, _, url, _ in bridges:
             self.a.ok(group_path("g", f"remove-bridge?queue={url}"), "")

@@ -32,7 +32,7 @@ class Console(BrowserCase):
         self.browser.get(f"{peer.url}/#/groups")
         self.type("token", "wrong", Keys.ENTER)
         self.see("not listed")
-        self.type("token", Keys.BACKSPACE * 5, TOKENS["read"], Keys.ENTER)
+        self.type("token", Keys.BACKSPACE * 5, TOKENS["inspect"], Keys.ENTER)
         self.see("No groups here")
         self.type("group", "..", Keys.ENTER)
         self.see("has no tree")
@@ -57,7 +57,7 @@ class Console(BrowserCase):
         self.visit(peer, "clients")
         self.see(peer.nats_url())
         with contextlib.closing(RawNats(peer.nats_url())) as client:
-            self.assertEqual(client.connect(auth_token=TOKENS["read"], name=MARKUP), [])
+            self.assertEqual(client.connect(auth_token=TOKENS["inspect"], name=MARKUP), [])
             self.see(MARKUP, "#clients table")
             client.flush("SUB orders.> 1", "SUB <b>x</b> workers 2", "SUB a@b 3")
             until(lambda: self.select("#clients a") == ["<b>x</b>", "a@b@", "orders.>"],
@@ -269,7 +269,7 @@ class Traffic(BrowserCase):
 
     def script_measurements(self):
         """Opens a page without traffic. From then on, answer() decides what /v1/top returns."""
-        self.visit(self.a, "files", token="read")
+        self.visit(self.a, "files", token="inspect")
         self.browser.refresh()  # ends a measurement that an earlier page has started
         self.see("No transfers here")
         self.addCleanup(self.browser.get, "about:blank")
@@ -294,7 +294,7 @@ class Traffic(BrowserCase):
         self.publish(self.b, "prices", 100)
         self.publish(self.a, MARKUP, 10, 60_000)
         self.publish(self.a, "unheard", 1)
-        self.visit(self.a, "groups", token="read")
+        self.visit(self.a, "groups", token="inspect")
         expected = [["prices", MARKUP, MARKUP], [MARKUP, "a", MARKUP], ["unheard", "a", "–"]]
         until(lambda: [[row[0], *row[3:]] for row in self.rows("#busiest")] == expected,
               lambda: self.rows("#busiest"))

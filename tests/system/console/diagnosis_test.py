@@ -59,7 +59,7 @@ class Peers(DiagnosisCase):
         self.assertRegex(a.cli("status"), r"ready +yes\nwarning +outbound: .*'c'")
         self.assert_alerts([scrape([a, b])], [WARNING])
 
-        self.assertEqual(a.call("/v1/forget-peer?name=c", "", token="read")[0], 403)
+        self.assertEqual(a.call("/v1/forget-peer?name=c", "", token="inspect")[0], 403)
         for name in ("b", "d", "nobody"):
             self.assert_refused(a.call(f"/v1/forget-peer?name={name}", ""), 404, f"'{name}'")
         self.assertIn("forgot c", a.cli("ring", "--forget", "c"))

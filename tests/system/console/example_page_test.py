@@ -104,7 +104,7 @@ class ExamplePage(BrowserCase):
     @unittest.skipUnless(NGINX, "nginx is not installed")
     def test_behind_nginx_and_before_the_first_message(self):
         self.start_ring("proxied")
-        self.open_page(self.start_nginx(), "subscribe")
+        self.open_page(self.start_nginx(), "watch")
         self.see("publish right", "#log")
         self.check_restarts()
         self.assertIn(" 502 ", (self.folder / "access.log").read_text())

@@ -48,7 +48,7 @@ class Rates(WebCase):
                 peer.sqs("DeleteMessage", QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
             counts = {"sent": 5, "received": 3, "deleted": 2}
             self.assertIn({"name": name, **PLACE, **counts},
-                          peer.ok("/v1/rates", token="read")["queues"])
+                          peer.ok("/v1/rates", token="inspect")["queues"])
             metrics = peer.metrics()
             for what, count in counts.items():
                 self.assertEqual(

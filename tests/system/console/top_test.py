@@ -120,18 +120,18 @@ class Top(WebCase):
         self.a.cli("create", "orders.secret", "--allow-join", entry)
         for name, lines in (("payroll", 20), ("orders.secret", 8), ("orders.us", 1)):
             self.publish(self.a, name, lines)
-        self.assertEqual(self.names(token="read"), ["payroll", "orders.us"])
+        self.assertEqual(self.names(token="inspect"), ["payroll", "orders.us"])
         self.assertEqual(self.names(token=SCOPED), ["orders.us"])
         self.assertEqual(self.names(f"?group_token={secret}", token=SCOPED),
                          ["orders.secret", "orders.us"])
         limited = self.c.ok("/v1/top?pattern=payroll", token=SCOPED)
         self.assertEqual(limited["names"], [])
         self.assertNotIn("messages_per_s", limited)
-        for token, status in (("publish", 403), ("subscribe", 403), (None, 401)):
+        for token, status in (("publish", 403), ("watch", 403), (None, 401)):
             self.assertEqual(self.c.call("/v1/top", token=token)[0], status)
         remote = subprocess.check_output(
             [self.c.client()[0], "--server", self.c.url, "top", "--json"], timeout=DEADLINE_S,
-            env={"CANOPY_SERVER_TOKEN": TOKENS["read"]})
+            env={"CANOPY_SERVER_TOKEN": TOKENS["inspect"]})
         self.assertEqual([row["group"] for row in json.loads(remote)["names"]],
                          ["payroll", "orders.us"])
 

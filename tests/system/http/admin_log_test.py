@@ -59,7 +59,7 @@ class AdminLog(WebCase):
     def test_http_and_websocket_log_objects_but_no_secrets_or_repeats(self):
         secret = "secret-0123456789abcdef"
         over_http(self.peer, "create", "h", group_token=secret)
-        over_http(self.peer, "delete", "h", token="read")
+        over_http(self.peer, "delete", "h", token="inspect")
         over_websocket(self.peer, "create", "w")
         over_websocket(self.peer, "forget-peer", None, name="x'\nforged")
         self.peer.call("/v1/storage/add", {"pool": "p", "url": secret})
@@ -72,17 +72,17 @@ class AdminLog(WebCase):
         self.assertIn("admin request from the control socket: shutdown", self.peer.output())
 
     def test_the_list_of_clients_has_their_fingerprints(self):
-        self.events(self.peer, "news", token="read")
+        self.events(self.peer, "news", token="inspect")
         port = int(self.peer.ok("/v1/clients")["nats"].rpartition(":")[2])
         with socket.create_connection(("127.0.0.1", port)) as nats:
             nats.sendall(f"CONNECT {json.dumps({'auth_token': TOKENS['publish']})}\r\n".encode())
             until(lambda: self.fingerprints().get("nats"))
-            self.assertEqual(self.fingerprints(), {"events": fingerprint(TOKENS["read"]),
+            self.assertEqual(self.fingerprints(), {"events": fingerprint(TOKENS["inspect"]),
                                                    "nats": fingerprint(TOKENS["publish"])})
 
     def test_a_running_command_changes_to_the_token_in_its_file(self):
         def grant(token):
-            self.token_file.write_text(f"{others}{token} read\n")
+            self.token_file.write_text(f"{others}{token} inspect\n")
             self.peer.process.send_signal(signal.SIGHUP)
             until(lambda: self.peer.call("/v1/status", token=token)[0] == 200)
 

@@ -69,7 +69,7 @@ class Lists(WebCase):
              "gateway": "a", "max_age_ms": WEEK_MS, "max_size": 0, "bytes": size, "first": 1,
              "last": 5, "consumers": {"slow": {"behind": 4, "expired": 0}}},
             {"group": "x.ordered", "mode": "ordered", "root": root("x.ordered")}]}
-        self.assertEqual(self.c.ok("/v1/groups?all=true&prefix=x.", token="read"), expected)
+        self.assertEqual(self.c.ok("/v1/groups?all=true&prefix=x.", token="inspect"), expected)
         self.assertEqual(json.loads(self.c.cli("--json", "groups", "--all", "x.")), expected)
         row = rf"x.log +durable +\w +peer:a +5 +{size} B +slow \(4 behind\)"
         self.assertRegex(self.c.cli("groups", "--all", "x.l"), rf"^GROUP .*\n{row}\n$")
@@ -119,7 +119,7 @@ class Lists(WebCase):
         self.assertEqual([row["group"] for row in few], names[70:80])
 
     def test_peers_report_their_versions_and_resources(self):
-        report = self.c.ok("/v1/peers", token="read")
+        report = self.c.ok("/v1/peers", token="inspect")
         self.assertEqual((report["complete"], report["missing"]), (True, []))
         peers = (self.a, self.b, self.c, self.d, self.e)
         self.assertEqual([row["name"] for row in report["peers"]], list("abcde"))
@@ -205,8 +205,8 @@ class Operators(WebCase):
         store, one, other = self.ring("named", "peer:named-one")
         self.assert_denied(other)
         self.assert_denied_locally(other)
-        self.assertEqual(one.call(group_path("open", "delete"), "", token="read")[0], 403)
-        self.assertIn("restricted", listed(one, token="read")["closed"])
+        self.assertEqual(one.call(group_path("open", "delete"), "", token="inspect")[0], 403)
+        self.assertIn("restricted", listed(one, token="inspect")["closed"])
         self.assertIn("restricted", listed(other)["closed"])
         self.assertIn("denied", one.try_cli("join", "closed").stderr)
         one.cli("retention", "closed", "--max-age", "1d")
@@ -222,7 +222,7 @@ class Operators(WebCase):
     def test_with_anyone_an_admin_token_manages_through_any_daemon(self):
         store, one, other = self.ring("anyone", "anyone")
         headers = {"Canopy-Group-Token": self.group_token("wrong")[0]}
-        self.assertIn("restricted", listed(one, token="read", headers=headers)["closed"])
+        self.assertIn("restricted", listed(one, token="inspect", headers=headers)["closed"])
         self.take_over(store, other)
 
     @full_only

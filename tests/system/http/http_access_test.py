@@ -10,7 +10,7 @@ import unittest
 
 from harness.paths import BIN, SOURCE
 from support.waiting import DEADLINE_S, until
-from support.web_case import GATEWAY, TOKENS, WebCase, group_path, require
+from support.web_case import GATEWAY, HOLDERS, TOKENS, WebCase, group_path, require
 
 yaml = require("yaml")
 
@@ -38,21 +38,21 @@ class Access(WebCase):
                         path.format(name="g") + "?unknown", method=method, token=token) as response:
                     if token not in TOKENS:
                         self.assertEqual(response.status, 401)
-                    elif right and token not in (right, "admin", {"subscribe": "read"}.get(right)):
+                    elif right and token not in HOLDERS[right]:
                         self.assertEqual(response.status, 403)
                     else:
                         self.assertIn(response.status, (400, 404))
-        self.assertEqual([self.a.call("/", token=token)[0] for token in (None, "read")], [401, 200])
+        self.assertEqual([self.a.call("/", token=token)[0] for token in (None, "inspect")], [401, 200])
 
     def test_only_streams_take_the_token_in_the_query(self):
-        query = f"?access_token={TOKENS['read']}"
+        query = f"?access_token={TOKENS['inspect']}"
         self.events(self.a, "g", query, token=None)
         self.assertEqual(self.a.call(f"/v1/ring{query}", token=None)[0], 401)
-        self.assertNotIn(TOKENS["read"], self.a.log.read_text())
+        self.assertNotIn(TOKENS["inspect"], self.a.log.read_text())
 
     def test_a_right_can_be_limited_to_a_pattern(self):
         token, path = "limited-0123456789abcdef", self.folder / "limited"
-        path.write_text(f"{token} publish:orders.>,read:orders.*\n")
+        path.write_text(f"{token} publish:orders.>,watch:orders.*\n")
         peer = self.start("limited-peer", "--http-token-file", path, tokens=False)
         events = self.events(peer, "orders.*", "?pattern", token=token)
         peer.publish("orders.eu", "paid", token=token)
@@ -62,7 +62,7 @@ class Access(WebCase):
                                   ("orders.>", "events?pattern", None)):
             self.assert_refused(peer.call(group_path(name, route), body, token=token), 403, name)
         self.assert_refused(peer.call("/v1/groups", token=token), 403, "not limited to a pattern")
-        path.write_text(f"{token} publish:orders.>,read:orders.eu\n")
+        path.write_text(f"{token} publish:orders.>,watch:orders.eu\n")
         peer.signal(signal.SIGHUP)
         self.assertNotIn(b"paid", events.response.read())
 
@@ -140,10 +140,10 @@ class Access(WebCase):
         peer.process.send_signal(signal.SIGHUP)
         until(lambda: "line 1" in peer.log.read_text())
         peer.ok("/v1/ring")
-        path.write_text(f"{TOKENS['read']} read\n")
+        path.write_text(f"{TOKENS['inspect']} inspect\n")
         peer.process.send_signal(signal.SIGHUP)
         self.assertEqual(events.next()["error"], "unauthorized")
-        self.assertEqual([peer.call("/v1/ring", token=t)[0] for t in ("admin", "read")], [401, 200])
+        self.assertEqual([peer.call("/v1/ring", token=t)[0] for t in ("admin", "inspect")], [401, 200])
 
     def test_tls_and_certificate_expiry(self):
         certificate, key = self.certificate(days=2)
@@ -181,7 +181,7 @@ class Access(WebCase):
         self.assertIn(b" 200 ", send(f"GET /healthz{head}Connection: close\r\n\r\n").read())
         self.assertIn(b" 400 ", send("nonsense\r\n\r\n" + "x" * 100_000).read())
         idle = send(f"GET /healthz{head}\r\n")
-        stream = send(f"GET /v1/groups/g/events?access_token={TOKENS['read']}{head}\r\n")
+        stream = send(f"GET /v1/groups/g/events?access_token={TOKENS['inspect']}{head}\r\n")
         for response in (idle, stream):
             self.assertIn(b" 200 ", response.readline())
         peer.process.terminate()
@@ -204,7 +204,7 @@ class Access(WebCase):
     def test_names_that_share_an_id_with_an_internal_group_are_refused(self):
         for name in ("x@$canopy-internal", "x$@canopy-internal", "x$canopy-interna@l",
                      "x@y$canopy-internal"):
-            self.assertEqual(self.a.call(group_path(name, "events"), token="read")[0], 400, name)
+            self.assertEqual(self.a.call(group_path(name, "events"), token="inspect")[0], 400, name)
             self.assertEqual(self.a.call(group_path(name, "messages"), "m")[0], 400, name)
         self.a.publish("x@canopy-internal", "m", "?allow_empty=true")
 

@@ -23,7 +23,7 @@ class Durable(WebCase):
         stream = self.events(self.a, "g", "?from=earliest&consumer=c")
         self.assertEqual(stream.next()["payload"], "a")
         commit = group_path("g", "commit") + "?consumer=c&position="
-        self.a.ok(commit + stream.last_id, "", token="read")
+        self.a.ok(commit + stream.last_id, "", token="work")
         self.assert_refused(self.a.call(commit + stream.last_id + "0", ""), 400, "position")
         self.assertEqual(self.events(self.a, "g", "?consumer=c").next()["payload"], "b")
         stream.next()
@@ -57,15 +57,15 @@ class Durable(WebCase):
         commit = group_path("g", "commit") + "?consumer=c&position="
         self.assert_refused(peer.call(commit + stream.last_id, ""), 400, "position")
 
-    def test_a_token_that_may_only_subscribe_cannot_touch_consumers(self):
+    def test_a_token_that_may_only_watch_cannot_touch_consumers(self):
         self.a.cli("create", "watched", "--mode", "durable")
         self.a.publish("watched", "a")
-        stream = self.events(self.a, "watched", "?from=1", token="subscribe")
+        stream = self.events(self.a, "watched", "?from=1", token="watch")
         self.assertEqual(stream.next()["payload"], "a")
         for route, body in [("events?consumer=c", None),
                             (f"commit?consumer=c&position={stream.last_id}", "")]:
-            self.assert_refused(self.a.call(group_path("watched", route), body, token="subscribe"),
-                                403, "read right")
+            self.assert_refused(self.a.call(group_path("watched", route), body, token="watch"),
+                                403, "work right")
         self.assertEqual(self.a.ok(group_path("watched", "history"))["consumers"], {})
 
     def test_an_id_is_stored_once_also_within_a_batch(self):
@@ -106,7 +106,7 @@ class Durable(WebCase):
 
     def test_a_replay_has_the_time_that_a_live_stream_of_the_same_message_lacked(self):
         async def over_websocket():
-            url = f"ws://127.0.0.1:{self.a.port}/v1/ws?access_token={TOKENS['read']}"
+            url = f"ws://127.0.0.1:{self.a.port}/v1/ws?access_token={TOKENS['work']}"
             async with websockets.connect(url) as socket:
                 await socket.send(json.dumps({"op": "subscribe", "group": "timed", "from": "1"}))
                 while "payload" not in (event := json.loads(await socket.recv())):

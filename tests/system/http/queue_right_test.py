@@ -11,7 +11,7 @@ from support.web_case import GATEWAY
 
 RIGHTS = {"named": "queue:jobs,queue:mail-*,queue:steps.fifo,queue:absent", "all": "queue",
           "inspecting": "inspect,queue:jobs", "groups": "admin:>,admin:jobs",
-          "old": "read,work,publish", "spare": "queue:jobs"}
+          "others": "inspect,work,publish", "spare": "queue:jobs"}
 TOKEN = {name: f"{name}-0123456789abcdef" for name in RIGHTS}
 OWN, OTHER = "000000000000", "111111111111"
 ARN = f"arn:aws:sqs:us-east-1:{OWN}:"
@@ -100,7 +100,7 @@ class QueueRight(RemoteCase):
                                            token=TOKEN["all"]), 403, NEEDS)
 
     def test_other_rights_allow_what_they_did(self):
-        for token in "groups", "old":
+        for token in "groups", "others":
             self.refused(self.url, "queue send jobs x", "the queue or the admin", TOKEN[token])
         self.ok(self.url, "queue stats secret", TOKEN["inspecting"])
         self.refused(self.url, "queue peek secret", NEEDS, TOKEN["inspecting"])

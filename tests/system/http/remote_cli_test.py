@@ -14,27 +14,25 @@ import unittest
 from harness.full_run import FULL
 from harness.paths import BIN
 from support.waiting import DEADLINE_S, until
-from support.web_case import GATEWAY, TOKENS, WebCase
+from support.web_case import GATEWAY, HOLDERS, TOKENS, WebCase
 
 DENIED = 16
 SCOPED = "scoped-0123456789abcdef"
 SPARE = "spare-0123456789abcdef"
-HOLDERS = {"subscribe": {"subscribe", "read", "admin"}, "read": {"read", "admin"},
-           "publish": {"publish", "admin"}, "admin": {"admin"}}
 
 # Each command, with the right that it needs, in an order in which all of them succeed.
 COMMANDS = [
-    ("read", "status"), ("read", "ring"), ("read", "groups"), ("read", "route --name x"),
-    ("read", "doctor"), ("admin", "create log --mode durable"), ("publish", "publish log one"),
-    ("subscribe", "join log --from earliest --count 1"), ("read", "tree log"),
-    ("read", "members log"), ("read", "access log"), ("read", "history log"),
-    ("read", "join log --consumer c --from earliest --count 1"),
+    ("inspect", "status"), ("inspect", "ring"), ("inspect", "groups"), ("inspect", "route --name x"),
+    ("inspect", "doctor"), ("admin", "create log --mode durable"), ("publish", "publish log one"),
+    ("watch", "join log --from earliest --count 1"), ("inspect", "tree log"),
+    ("inspect", "members log"), ("inspect", "access log"), ("inspect", "history log"),
+    ("work", "join log --consumer c --from earliest --count 1"),
     ("admin", "history log --forget c"),
     ("admin", "retention log --max-age 1h"), ("admin", "access log --allow-join anyone"),
-    ("admin", "queue create jobs"), ("read", "queue ls"), ("admin", "queue send jobs x"),
-    ("admin", "queue receive jobs"), ("read", "storage ls"), ("admin", "topic create news"),
-    ("read", "topic ls"), ("admin", "topic publish news x"), ("admin", "bridge add log jobs"),
-    ("read", "bridge ls"), ("admin", "bridge rm log jobs"), ("admin", "queue rm jobs"),
+    ("admin", "queue create jobs"), ("inspect", "queue ls"), ("admin", "queue send jobs x"),
+    ("admin", "queue receive jobs"), ("inspect", "storage ls"), ("admin", "topic create news"),
+    ("inspect", "topic ls"), ("admin", "topic publish news x"), ("admin", "bridge add log jobs"),
+    ("inspect", "bridge ls"), ("admin", "bridge rm log jobs"), ("admin", "queue rm jobs"),
     ("admin", "delete log"),
 ]
 
@@ -116,7 +114,7 @@ class Rights(RemoteCase):
     def setUpClass(cls):
         super().setUpClass()
         cls.tokens = cls.token_file.read_text() + f"{SCOPED} admin:mine.>\n"
-        cls.token_file.write_text(cls.tokens + f"{SPARE} read\n")
+        cls.token_file.write_text(cls.tokens + f"{SPARE} inspect\n")
         cls.peer = cls.start("a", *GATEWAY)
         cls.url = cls.peer.url
 
@@ -130,7 +128,7 @@ class Rights(RemoteCase):
                 self.ok(self.url, words, right)
 
     def test_only_an_admin_copies_the_data_or_stops_the_daemon(self):
-        for token in ("subscribe", "read", "publish", SCOPED):
+        for token in ("watch", "inspect", "work", "publish", SCOPED):
             self.refused(self.url, ["backup", self.folder / "no"], "the admin right", token)
             self.refused(self.url, "shutdown", "the admin right", token)
         self.ok(self.url, ["backup", self.folder / "copy"])
@@ -149,11 +147,10 @@ class Rights(RemoteCase):
             path, right = re.search(rf"^  (/v1/(?:groups/{{name}}/)?{verb}):$.*?x-right: (\w+)",
                                     described, re.MULTILINE | re.DOTALL).groups()
             words = f"call {verb}" + (" g" if "{name}" in path else "")
-            named = "subscribe or the read" if right == "subscribe" else right
             # top_test.py shows that `top` gives a token with a pattern only the matching names.
             for token in TOKENS.keys() - HOLDERS[right] | (set() if verb == "top" else {SCOPED}):
                 with self.subTest(verb=verb, token=token):
-                    self.refused(self.url, words, f"the {named} right", token)
+                    self.refused(self.url, words, f"the {right} right", token)
 
     def test_a_token_with_patterns_reaches_only_its_names(self):
         with self.joined(self.url, "join --pattern mine.* --count 1", SCOPED) as subscriber:
@@ -166,9 +163,9 @@ class Rights(RemoteCase):
         self.refused(self.url, "publish mine.x@other hello", "needs a token with", SCOPED)
 
     def test_a_subscriber_takes_no_work_from_others(self):
-        self.refused(self.url, "join work --queue-group q", "the publish right", "read")
-        self.refused(self.url, "reply work pong", "the publish right", "read")
-        self.joined(self.url, "join work", "read")
+        self.refused(self.url, "join work --queue-group q", "the work right", "inspect")
+        self.refused(self.url, "reply work pong", "the work right", "inspect")
+        self.joined(self.url, "join work", "inspect")
         self.refused(self.url, "publish work x --to-one", "no member")
 
     def test_access_lists_hold_although_the_daemon_is_listed(self):
@@ -205,9 +202,9 @@ class Rights(RemoteCase):
     def test_the_token_comes_from_a_file(self):
         path = self.folder / "token"
         for text in ("{}", "{}\r\n", "\ufeff {}\n\n"):
-            path.write_text(text.format(TOKENS["read"]))
+            path.write_text(text.format(TOKENS["inspect"]))
             self.ok(self.url, ["--server-token-file", path, "status"], "publish")
-        for data, problem in ((b"", "is empty"), (b"a-token read\n", "expected one token"),
+        for data, problem in ((b"", "is empty"), (b"a-token watch\n", "expected one token"),
                               (b"a\nHost: b", "expected one token"), (b"x" * 5000, "4096"),
                               ("token".encode("utf-16"), "UTF-16")):
             path.write_bytes(data)

@@ -20,18 +20,15 @@ from support.web_case import GATEWAY, WebCase, group_path, require
 
 websockets = require("websockets")
 
-RELEASED = ("subscribe", "read", "publish", "subscribe,publish", "admin", "subscribe:app.>",
-            "admin:other.>")
-NEW = ("watch", "work", "inspect", "inspect,publish", "work:app.>", "watch,work:other.>")
+RIGHTS = ("watch", "work", "inspect", "publish", "admin", "watch,publish", "inspect,publish",
+          "watch:app.>", "work:app.>", "watch,work:other.>", "admin:other.>")
 
 ADMINS = {"admin"}
-SENDERS = ADMINS | {"publish", "subscribe,publish", "inspect,publish"}
-INSPECTORS = ADMINS | {"read", "inspect", "inspect,publish"}
-CONSUMERS = ADMINS | {"read", "work", "work:app.>"}
-WORKERS = ADMINS | {"subscribe,publish", "work", "work:app.>"}
-NATS_WORKERS = WORKERS | {"subscribe", "read", "subscribe:app.>"}
-WATCHERS = NATS_WORKERS | INSPECTORS | {"watch", "watch,work:other.>"}
-INBOX_WATCHERS = WATCHERS - {"subscribe:app.>", "work:app.>"}
+SENDERS = ADMINS | {"publish", "watch,publish", "inspect,publish"}
+INSPECTORS = ADMINS | {"inspect", "inspect,publish"}
+WORKERS = ADMINS | {"work", "work:app.>"}
+WATCHERS = WORKERS | INSPECTORS | {"watch", "watch,publish", "watch:app.>", "watch,work:other.>"}
+INBOX_WATCHERS = WATCHERS - {"watch:app.>", "work:app.>"}
 
 
 class Action(NamedTuple):
@@ -50,14 +47,13 @@ ACTIONS = [
     Action(WATCHERS, "app.log", "subscribe?from=1", "join {} --from 1"),
     Action(INBOX_WATCHERS, "_INBOX.#", "subscribe", "join {}", "SUB {} 1",
            dict.fromkeys(("nats", "server"), INBOX_WATCHERS | {"publish"})),
-    Action(WORKERS, "app.#", "subscribe?queue_group=q", "join {} --queue-group q", "SUB {} q 1",
-           {"nats": NATS_WORKERS}),
+    Action(WORKERS, "app.#", "subscribe?queue_group=q", "join {} --queue-group q", "SUB {} q 1"),
     Action(WORKERS, "app.#.*", "subscribe?queue_group=q&pattern=true",
-           "join {} --pattern --queue-group q", "SUB {} q 1", {"nats": NATS_WORKERS}),
+           "join {} --pattern --queue-group q", "SUB {} q 1"),
     Action(WORKERS, "app.anycast#", "subscribe?anycast=true", "join {}"),
     Action(WORKERS, "app.#", "subscribe?requests=1", "reply {} pong"),
-    Action(CONSUMERS, "app.log", "subscribe?consumer=c", "join {} --consumer c"),
-    Action(CONSUMERS, "app.log", "commit?consumer=c&position={at}",
+    Action(WORKERS, "app.log", "subscribe?consumer=c", "join {} --consumer c"),
+    Action(WORKERS, "app.log", "commit?consumer=c&position={at}",
            "call commit {} --set consumer=c --set position={at}"),
     Action(SENDERS, "app.log", "publish", "publish {} x", "PUB {} 0\r\n"),
     Action(SENDERS, "app.served", "publish?to=one", "publish {} x --to-one"),
@@ -95,7 +91,7 @@ def token(rights):
 class RightsCase(WebCase):
     """Each try_ method returns whether the action succeeded, or None if the protocol lacks it."""
 
-    rights = RELEASED + NEW
+    rights = RIGHTS
     refusal = "needs a token with"
     numbers = itertools.count()
 
@@ -209,6 +205,8 @@ class Table(RightsCase):
 
 
 class Work(RightsCase):
+    rights = (*RIGHTS, "work:demoted")
+
     def test_a_worker_gets_every_job_beside_a_watcher(self):
         worker, watcher = self.nats("work", "SUB jobs q 1"), self.nats("watch", "SUB jobs 1")
         self.assertIn("Permissions Violation", watcher.flush("SUB jobs q 2")[0])
@@ -276,16 +274,17 @@ class Work(RightsCase):
         self.assertEqual(self.peer.ok(group_path("app.log", "history"))["consumers"], {"w": 1})
 
     def test_a_token_that_becomes_a_watcher_leaves_its_queue_groups(self):
-        client = self.nats("subscribe", "SUB demoted 1", "SUB demoted q 2")
-        self.token_file.write_text(self.token_file.read_text().replace(" subscribe\n", " watch\n"))
+        client = self.nats("work:demoted", "SUB demoted 1", "SUB demoted q 2")
+        tokens = self.token_file.read_text()
+        self.token_file.write_text(tokens.replace(" work:demoted\n", " watch\n"))
         self.peer.signal(signal.SIGHUP)
         self.assertIn('using queue "q"', client.next())
         self.peer.publish("demoted", "x")
         self.assertEqual([client.next(), *client.flush()], [Message("demoted", "1", b"x")])
 
     def test_the_console_learns_the_rights(self):
-        for rights, listed in (("inspect", ["inspect"]), ("read", ["read"]),
-                               ("admin", ["read", "publish", "admin"])):
+        for rights, listed in (("inspect", ["inspect"]), ("inspect,publish", ["inspect", "publish"]),
+                               ("admin", ["inspect", "work", "publish", "admin"])):
             self.peer.ok("/", token=token(rights))
             self.assertEqual(self.peer.ok("/v1/status", token=token(rights))["rights"], listed)
 
@@ -380,11 +379,18 @@ class Lists(RightsCase):
         self.assertRegex(line, r"^\S{43} watch,work:jobs.>\n$")
         self.run_program(BIN / "canopy", "token", "--rights", "watch;work", status=2)
         for text, warning in ((line, "^$"), ("", "has no tokens"),
-                              ("0123456789abcdef-web=read,publish", "line 1: the token ends in =")):
+                              ("0123456789abcdef-web=work,publish", "line 1: the token ends in =")):
             file.write_text(text)
             for option in ("--http", "--nats"):
                 result = self.check_config(option, "127.0.0.1:0", f"{option}-token-file", file)
                 self.assertRegex(result.stderr, warning)
+
+    def test_a_token_file_with_subscribe_or_read_is_refused_with_the_replacement(self):
+        file = self.folder / "outdated"
+        for right, replacement in (("subscribe:orders.>", "use watch"), ("inspect", "use inspect")):
+            file.write_text(f"{token('admin')} admin\n{token('other')} publish,{right}\n")
+            result = self.check_config("--http", "127.0.0.1:0", "--http-token-file", file, status=2)
+            self.assertRegex(result.stderr, f"line 2: .*{replacement}")
 
 
 if __name__ == "__main__":

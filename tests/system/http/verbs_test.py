@@ -163,7 +163,7 @@ class Verbs(WebCase):
         over_control(self.b, "create", "kept")
         for call in REMOTE:
             for verb in ("create", "set-access", "delete", "set-retention", "purge"):
-                self.assertEqual(call(self.b, verb, "kept", token="read")["error"], "forbidden")
+                self.assertEqual(call(self.b, verb, "kept", token="inspect")["error"], "forbidden")
         self.assertTrue(over_control(self.b, "access", "kept")["created"])
 
     def test_bad_parameters_are_named(self):

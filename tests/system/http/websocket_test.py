@@ -94,7 +94,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
 
     async def test_a_consumer_reads_to_the_end_and_commits(self):
         peer = self.start("consumed", *GATEWAY)
-        client = await self.connect(peer, "read")
+        client = await self.connect(peer, "work")
         subscription = {"group": "g", "consumer": "c", "from": "earliest", "until_end": True}
         self.assertEqual((await client.call("subscribe", **subscription))["error"], "no_such_group")
         self.assertEqual(peer.call("/v1/groups/g/messages", "x")[0], 404)
@@ -138,7 +138,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         (self.folder / "backup").rename(self.folder / "restored")
         peer = self.start("restored", *GATEWAY)
         self.assertEqual(peer.publish("g", "new")["position"], lost["position"])
-        reader = await self.connect(peer, "subscribe")
+        reader = await self.connect(peer, "watch")
         await reader.ok("subscribe", group="g", after=f"{lost['epoch']}-{lost['position']}")
         self.assertEqual((await reader.next())["cause"], "restored")
         self.assertEqual((await reader.next())["payload"], "new")
@@ -315,10 +315,10 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
     async def test_each_command_needs_its_rights(self):
         self.a.cli("create", "own", "--allow-join", "peer:a", "--allow-publish", "peer:a")
         for token, op, fields, error in [
-            ("read", "publish", {"payload": ""}, "forbidden"),
-            ("read", "request", {"payload": ""}, "forbidden"),
-            ("read", "subscribe", {"requests": 1}, "forbidden"),
-            ("read", "subscribe", {"anycast": True}, "forbidden"),
+            ("inspect", "publish", {"payload": ""}, "forbidden"),
+            ("inspect", "request", {"payload": ""}, "forbidden"),
+            ("inspect", "subscribe", {"requests": 1}, "forbidden"),
+            ("inspect", "subscribe", {"anycast": True}, "forbidden"),
             ("publish", "subscribe", {}, "forbidden"),
             ("admin", "subscribe", {}, "denied"),
             ("admin", "publish", {"payload": ""}, "denied"),

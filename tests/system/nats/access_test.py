@@ -13,9 +13,9 @@ from nats_case import ANONYMOUS, NatsCase
 from support.certificates import self_signed
 from support.waiting import DEADLINE_S, until
 
-RIGHTS = {"all": "publish,subscribe", "member": "publish,subscribe", "reader": "subscribe",
-          "writer": "publish", "orders": "publish:orders.>,subscribe:orders.*",
-          "changing": "publish,subscribe"}
+RIGHTS = {"all": "publish,work", "member": "publish,work", "reader": "watch",
+          "writer": "publish", "orders": "publish:orders.>,watch:orders.*",
+          "changing": "publish,work"}
 REFUSED = ["-ERR 'Authorization Violation'", ""]
 
 
@@ -74,7 +74,7 @@ class Tokens(NatsCase):
             self.daemons[2].signal(signal.SIGHUP)
 
         client = self.holder("changing", 2, "SUB kept 1", "SUB taken 2")
-        reload(RIGHTS | {"changing": "subscribe:kept,publish:kept"})
+        reload(RIGHTS | {"changing": "watch:kept,publish:kept"})
         self.assertEqual(client.next(), violation("Subscription", "taken"))
         self.assertEqual(client.flush(pub("taken"), pub("kept")),
                          [violation("Publish", "taken"), Message("kept", "1", b"")])

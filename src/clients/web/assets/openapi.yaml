@@ -4,8 +4,8 @@ info:
   version: "1"
   description: >-
     The routes of `canopyd --http`. `x-right` names the right that the bearer token needs.
-    `watch`, `work` and `inspect` also serve for `subscribe`. `inspect` serves for `read`, except to
-    create or move a consumer, where `work` does.
+    `work` and `inspect` include `watch`. A subscription needs `work` to take anycasts, or to use a
+    queue group or a consumer.
     A route without a request body of its own also takes its parameters as a form or JSON body.
     Unknown query parameters and JSON fields are refused. Responses may gain fields.
 security: [{bearer: []}]
@@ -95,7 +95,7 @@ paths:
     get:
       operationId: subscribe
       summary: Subscribe with server-sent events
-      x-right: subscribe
+      x-right: watch
       security: &streamSecurity [{bearer: []}, {query: []}]
       parameters:
         - *group
@@ -192,7 +192,7 @@ paths:
     get:
       operationId: getAccess
       summary: Read a group's mode and access list
-      x-right: read
+      x-right: inspect
       parameters: [*group, *groupToken]
       responses: &access
         "200":
@@ -232,7 +232,7 @@ paths:
     get:
       operationId: countMembers
       summary: Count the peers that have joined a group
-      x-right: read
+      x-right: inspect
       parameters: [*group, *groupToken]
       responses:
         "200":
@@ -247,7 +247,7 @@ paths:
     get:
       operationId: getHistory
       summary: Describe what a durable group has stored
-      x-right: read
+      x-right: inspect
       parameters: [*group, *groupToken]
       responses:
         "200":
@@ -322,7 +322,7 @@ paths:
     post:
       operationId: commitPosition
       summary: Store the EPOCH-POSITION of the last message that a consumer has processed
-      x-right: read
+      x-right: work
       parameters:
         - *group
         - *groupToken
@@ -342,7 +342,7 @@ paths:
     get:
       operationId: listBridges
       summary: List the bridges from groups into queues and topics
-      x-right: read
+      x-right: inspect
       responses:
         "200":
           description: The bridges.
@@ -412,7 +412,7 @@ paths:
     get:
       operationId: getStatus
       summary: Describe this daemon and the caller's rights
-      x-right: read
+      x-right: inspect
       responses:
         "200":
           description: The status.
@@ -423,7 +423,7 @@ paths:
       operationId: getHealth
       summary: Check that the daemon is running
       summary: Read this daemon's standing assessment
-      x-right: read
+      x-right: inspect
       responses: &assessed
         "200":
           description: The findings, worst first.
@@ -433,7 +433,7 @@ paths:
     get:
       operationId: runDoctor
       summary: Check peers and storage now, and read the assessment
-      x-right: read
+      x-right: inspect
       responses: *assessed
   /v1/forget-peer:
     post:
@@ -451,7 +451,7 @@ paths:
     get:
       operationId: getRing
       summary: List all peers
-      x-right: read
+      x-right: inspect
       parameters:
         - {name: probe, in: query, description: Check each peer's health., schema: {type: boolean}}
       responses:
@@ -463,7 +463,7 @@ paths:
     get:
       operationId: listGroups
       summary: List the groups whose tree includes this daemon, or all created groups
-      x-right: read
+      x-right: inspect
       parameters:
         - {name: prefix, in: query, schema: {type: string}}
         - {name: all, in: query, schema: {type: boolean},
@@ -485,7 +485,7 @@ paths:
     get:
       operationId: listPeers
       summary: Ask every peer for its version and resource use
-      x-right: read
+      x-right: inspect
       responses:
         "200":
           description: Up to 1,024 peers by name.
@@ -499,7 +499,7 @@ paths:
         It takes a little longer than the window. A token whose right has a pattern gets only the
         matching names, and no totals. A group is left out if its access list does not let the
         client inspect it.
-      x-right: read
+      x-right: inspect
       parameters:
         - *groupToken
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
@@ -549,7 +549,7 @@ paths:
     get:
       operationId: getRates
       summary: Read the running totals of the busiest queues and topics
-      x-right: read
+      x-right: inspect
       responses:
         "200":
           description: Up to 1,000 of each. A total restarts when its queue or topic moves.
@@ -559,7 +559,7 @@ paths:
     get:
       operationId: listClients
       summary: List the clients that are connected to this daemon
-      x-right: read
+      x-right: inspect
       responses:
         "200":
           description: The oldest 1,000 NATS clients, and then the oldest 1,000 others.
@@ -569,7 +569,7 @@ paths:
     get:
       operationId: listTransfers
       summary: List the file transfers of this daemon's commands
-      x-right: read
+      x-right: inspect
       responses:
         "200":
           description: The 256 most recently reported, each also with its `group` and `idle_ms`.
@@ -609,7 +609,7 @@ paths:
     get:
       operationId: getRestriction
       summary: Tell whether a group is created, and whether its access list restricts publishing
-      x-right: subscribe
+      x-right: watch
       parameters: [*group]
       responses:
         "200":
@@ -626,7 +626,7 @@ paths:
     get:
       operationId: getTree
       summary: Read a group's tree and the paths of its data
-      x-right: read
+      x-right: inspect
       parameters: [*group, *groupToken]
       responses:
         "200":
@@ -637,7 +637,7 @@ paths:
     get:
       operationId: getPath
       summary: Show which way this daemon would send a message with this name
-      x-right: read
+      x-right: inspect
       parameters: [*group, *groupToken]
       responses:
         "200":
@@ -665,7 +665,7 @@ paths:
     get:
       operationId: listQueues
       summary: List the queues of all accounts and regions
-      x-right: read
+      x-right: inspect
       parameters: [{name: prefix, in: query, description: Of the names., schema: {type: string}}]
       responses:
         "200":
@@ -676,7 +676,7 @@ paths:
     get:
       operationId: getPlacement
       summary: Show the pool, partition and owner of each shard of a queue
-      x-right: read
+      x-right: inspect
       parameters:
         - {name: queue, in: query, required: true, description: Name or URL, schema: {type: string}}
       responses:
@@ -686,7 +686,7 @@ paths:
     get:
       operationId: getStorage
       summary: List the pools, partitions and pinned accounts
-      x-right: read
+      x-right: inspect
       responses:
         "200": {description: The lists., content: {application/json: {schema: {type: object}}}}
         default: *error
@@ -882,7 +882,7 @@ components:
             subscriptions: {type: integer}
             rights:
               type: array
-              items: {type: string, enum: [inspect, read, work, publish, admin]}
+              items: {type: string, enum: [inspect, work, publish, admin]}
             gateway:
               type: object
               properties: {url: {type: string}, account: {type: string}, region: {type: string}}

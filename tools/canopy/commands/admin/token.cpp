@@ -62,7 +62,7 @@ void declare_token(Command& command) {
   command
       .option("--rights", given.rights,
               "Print a line for --http-token-file or --nats-token-file: watch, work, inspect, "
-              "publish, queue, admin, subscribe or read, each alone or as RIGHT:PATTERN")
+              "publish, queue or admin, each alone or as RIGHT:PATTERN")
       .value_name("RIGHT,...")
       .repeatable();
   command.footer(

@@ -95,7 +95,7 @@ int run_status(Context& context, const StatusCommand& command) {
   const auto status =
       context.ask<control::Status>(control::request(&control::Request::mutable_status), &body);
   if (status.reduced())
-    throw Failure("access denied: this needs a token with the inspect or the read right",
+    throw Failure("access denied: this needs a token with the inspect right",
                   static_cast<unsigned>(errc::denied));
   const json::object health = body.empty() ? json::object() : json::parse(body).as_object();
   if (context.json) {
