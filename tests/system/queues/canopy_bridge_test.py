@@ -74,9 +74,9 @@ class BridgeTest(DaemonCase):
         self.publish("-", "--lines", data=b"a\nb\nc\n")
         until(lambda: self.bridge()["sent"] == 3, "three messages")
         lines = [line.split() for line in self.output("bridge", "list").splitlines()]
-        self.assertEqual(lines[0], ["GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN",
+        self.assertEqual(lines[0], ["GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE",
                                     "LOST", "REFUSED", "BACKLOG", "STATE"])
-        self.assertIn([self.name, self.name, "3", "0", "0", "0", "0", "0", "0", "joined"], lines)
+        self.assertIn([self.name, self.name, "3", "0", "0", "0", "0", "0", "joined"], lines)
         self.assertEqual(self.output("bridge", "remove", self.name, self.name),
                          f"removed the bridge from {self.name} to {self.name}\n")
         self.output("bridge", "remove", self.name, self.name, status=1)
@@ -197,7 +197,7 @@ class BridgeTest(DaemonCase):
         for command in ("add", "list", "remove"):
             self.assertRegex(overview, rf"\n  {command}[ ,]")
             self.assertIn("bridge", self.output("bridge", command, "--help"))
-        self.assertIn("UNSEEN", self.output("bridge", "list", "--help"))
+        self.assertIn("REFUSED", self.output("bridge", "list", "--help"))
 
     def test_a_daemon_without_a_gateway_says_how_to_get_one(self):
         with tempfile.TemporaryDirectory(prefix="canopy-test-") as folder:

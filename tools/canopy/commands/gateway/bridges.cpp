@@ -106,8 +106,8 @@ std::string state_of(const control::Bridge& bridge) {
 }
 
 std::string bridges_table(const control::Bridges& all, const std::string& cluster) {
-  std::vector<std::vector<std::string>> rows{{"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE",
-                                              "UNSEEN", "LOST", "REFUSED", "BACKLOG", "STATE"}};
+  std::vector<std::vector<std::string>> rows{
+      {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "LOST", "REFUSED", "BACKLOG", "STATE"}};
   for (const control::Bridge& bridge : all.bridges()) {
     const control::BridgeCounts& counts = bridge.counts();
     // A name alone means the daemon's region, also to `bridge remove`.
@@ -115,9 +115,9 @@ std::string bridges_table(const control::Bridges& all, const std::string& cluste
         names_region(bridge.queue_url()) ? bridge.queue_url() : bridge.queue();
     rows.push_back({with_filter(display_name(from_proto(bridge.group()), cluster), bridge.filter()),
                     queue, std::to_string(counts.sent()), std::to_string(counts.duplicates()),
-                    std::to_string(counts.late()), std::to_string(counts.unseen()),
-                    std::to_string(counts.lost()), std::to_string(counts.refused()),
-                    std::to_string(bridge.backlog()), state_of(bridge)});
+                    std::to_string(counts.late()), std::to_string(counts.lost()),
+                    std::to_string(counts.refused()), std::to_string(bridge.backlog()),
+                    state_of(bridge)});
   }
   return table(rows);
 }
@@ -223,8 +223,6 @@ void declare_bridge_list(Command& command) {
       "SENT        messages written to the queue\n"
       "DUPLICATES  repeated messages that were discarded\n"
       "LATE        messages discarded because they were too old to check for duplicates\n"
-      "UNSEEN      gaps in publishers' sequence numbers. Includes messages sent to other groups,\n"
-      "            so it is not a count of losses.\n"
       "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
       "            A loss of unknown size counts as 1. Alert on this counter.\n"
       "REFUSED     payloads above the queue's MaximumMessageSize; the daemon's log names them\n"
