@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 
-project(canopy VERSION 0.6.0 LANGUAGES CXX
+project(canopy VERSION 0.7.0 LANGUAGES CXX
         DESCRIPTION "Peer-to-peer publish-subscribe overlay with durable queues")
 
 set(CMAKE_CXX_STANDARD 20)
