@@ -23,7 +23,7 @@ add_subdirectory(sim)
 
 # What `scripts/test PATH` builds for the Python tests of each folder. A subfolder adds to its
 # parent's list.
-set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c canopy-sim canopy-bench client_test)
+set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c)
 set(CANOPY_SCRIPT_TARGETS_embedding canopyd canopy canopy_c guest coroutines_example
   embedding_example)
 set(CANOPY_SCRIPT_TARGETS_gateway canopyd canopy gateway_test_server)

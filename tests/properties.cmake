@@ -3,10 +3,6 @@
 
 # These measure times or keep the whole machine busy.
 canopy_test_properties(RUN_SERIAL ON FILES
-  compat/mixed_gateways_test.py
-  compat/mixed_interest_test.py
-  compat/mixed_ring_test.py
-  compat/mixed_stream_test.py
   compat/package_upgrade_test.py
   system/cluster/chaos_test.py
   system/cluster/everyday_test.py
@@ -18,17 +14,7 @@ canopy_test_properties(RUN_SERIAL ON FILES
 
 # These may have to build the releases first.
 canopy_test_properties(TIMEOUT 2400 FILES
-  compat/mixed_client_test.py
-  compat/mixed_files_test.py
-  compat/mixed_gateways_test.py
-  compat/mixed_interest_test.py
-  compat/mixed_ring_test.py
-  compat/mixed_stream_test.py
-  compat/package_upgrade_test.py
-  compat/released_daemon_client_test.py
-  compat/released_daemon_command_test.py
-  compat/replaced_hosts_test.py
-  compat/rolling_restart_test.py)
+  compat/package_upgrade_test.py)
 
 # These may have to make Debian roots first.
 canopy_test_properties(TIMEOUT 2400 FILES

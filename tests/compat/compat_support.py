@@ -1,7 +1,6 @@
 """Daemons and commands of any version, for the compatibility tests."""
 
 import json
-import re
 import subprocess
 from contextlib import closing, contextmanager
 
@@ -22,7 +21,6 @@ RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_
 FIXTURES = SOURCE / "tests/data/compat"
 CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
-NATS = ["--nats", "127.0.0.1:0", "--nats-allow-anonymous"]
 TIMEOUT_S = 120
 
 
@@ -83,11 +81,6 @@ def start_peer(ring, programs, name, arguments, before=()):
     return Client(programs, daemon)
 
 
-def flags_in(help_text):
-    declarations = re.findall(r"^  (-[-\w,]+)", help_text, re.MULTILINE)
-    return sorted({flag for names in declarations for flag in names.split(",") if flag})
-
-
 def leaves(value, path=""):
     """Flattens JSON to {path: scalar}. A list also contributes its length."""
     if isinstance(value, list):
@@ -103,10 +96,6 @@ def differences(released, current):
     now = leaves(current)
     return [f"{path}: was {value!r}, is {now.get(path, 'missing')!r}"
             for path, value in leaves(released).items() if now.get(path, "missing") != value]
-
-
-def field_types(value):
-    return {path: type(scalar).__name__ for path, scalar in leaves(value).items()}
 
 
 def load_fixture(*path):

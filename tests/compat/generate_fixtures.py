@@ -11,12 +11,9 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import stored_contents as contents
-from command_line import list_flags, list_json_fields
 from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FIXTURES, FOURTH_RELEASE, RELEASES,
                             SIXTH_RELEASE, THIRD_RELEASE, is_at_least, run, temporary_ring)
 from databases import Databases
-from http_interface import describe_http
-from library_interface import write_library_fixtures
 from received_files import (write_kept_hotfix, write_kept_versions, write_received_files,
                             write_saved_entries)
 from stored_state import HOSTS, PEER, STORES, WORKING_QUEUE, StoredData, read_state, token_file
@@ -110,7 +107,7 @@ def save(path, value):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", choices=RELEASES)
-    parser.add_argument("programs", type=Path, help="directory with the release's four programs")
+    parser.add_argument("programs", type=Path, help="directory with the release's canopyd and canopy")
     arguments = parser.parse_args()
     release, programs = arguments.release, arguments.programs.resolve()
     folder = FIXTURES / release
@@ -119,19 +116,11 @@ def main():
         save(folder / store / "receipt-handles.json", write_archive(programs, release, store))
         with StoredData.unpacked(release, store) as data:
             save(folder / store / "stored-state.json", read_state(data, data.start(programs)))
-    flags = {}
-    for program in ("canopyd", "canopy", "canopy-sim", "canopy-bench"):
-        flags |= list_flags(programs, program)
-    save(folder / "flags.json", flags)
-    save(folder / "json-fields.json", list_json_fields(programs, release))
-    if release != FIRST_RELEASE:
-        save(folder / "http.json", describe_http(programs, release))
     if is_at_least(release, FOURTH_RELEASE):
         write_received_files(programs, release)
     if is_at_least(release, FIFTH_RELEASE):
         write_kept_versions(programs, release)
         write_kept_hotfix(programs, release)
-        write_library_fixtures(release)
     if is_at_least(release, SIXTH_RELEASE):
         write_saved_entries(programs, release)
 

@@ -7,7 +7,7 @@ import unittest
 from embedding_case import LIBRARY, EmbeddingCase, examples, uninstrumented_only
 from harness.paths import BIN, SOURCE
 
-FIRST_HEADER = SOURCE / "tests/data/compat/libcanopy.so.1/canopy/canopy.h"
+RELEASED_HEADER = SOURCE / "tests/data/compat/libcanopy.so.1/canopy/canopy.h"
 HEADER = SOURCE / "include/canopy/canopy.h"
 
 
@@ -20,6 +20,12 @@ def functions_in(header):
 def constants_in(header):
     return {name: int(number)
             for name, number in re.findall(r"(CANOPY_\w+) = (\d+)", header.read_text())}
+
+
+def fields_in(header):
+    code = " ".join(re.sub(r"/\*.*?\*/", "", header.read_text(), flags=re.DOTALL).split())
+    return {name: fields.split("; ")
+            for name, fields in re.findall(r"struct (\w+) { (.*?); }", code)}
 
 
 @uninstrumented_only
@@ -50,10 +56,10 @@ class CLibrary(EmbeddingCase):
         self.run_program("cmake", "--build", "build")
         self.assertEqual(self.run_program("build/prices"), "ACME 12.50\n")
 
-    def test_misuse_gives_errors_with_the_first_header_and_this_one(self):
+    def test_misuse_gives_errors_with_the_released_header_and_this_one(self):
         self.install()
         source = SOURCE / "tests/embedding/programs/misuse.c"
-        for flags in ([], ["-fno-sanitize=address", "-I", FIRST_HEADER.parents[1]]):
+        for flags in ([], ["-fno-sanitize=address", "-I", RELEASED_HEADER.parents[1]]):
             self.assertRegex(self.build_and_run(source, "-pthread", *flags),
                              r"^ok \d+\.\d+\.\d+\n$")
 
@@ -70,11 +76,16 @@ class CLibrary(EmbeddingCase):
         self.assertIn("NODELETE", dynamic)
         self.assertNotRegex(dynamic, "libspdlog|libfmt|libboost")
 
-    def test_the_header_keeps_all_of_the_first(self):
-        self.assertEqual(len(functions_in(FIRST_HEADER)), 30)
-        self.assertLessEqual(constants_in(FIRST_HEADER).items(), constants_in(HEADER).items())
-        for name, declaration in functions_in(FIRST_HEADER).items():
+    def test_the_header_keeps_all_that_programs_were_compiled_with(self):
+        self.assertIn("canopy_receive", functions_in(RELEASED_HEADER))
+        self.assertLessEqual(constants_in(RELEASED_HEADER).items(), constants_in(HEADER).items())
+        for name, declaration in functions_in(RELEASED_HEADER).items():
             self.assertEqual(functions_in(HEADER)[name], declaration)
+        released, current = fields_in(RELEASED_HEADER), fields_in(HEADER)
+        for name, fields in released.items():
+            self.assertEqual(current[name][:len(fields)], fields)
+        # Programs index an array of these, so it cannot grow either.
+        self.assertEqual(current["canopy_header"], released["canopy_header"])
 
     def test_c_and_python_have_the_codes_of_the_cpp_library(self):
         enumeration = (SOURCE / "include/canopy/error.hpp").read_text().split("};")[0]

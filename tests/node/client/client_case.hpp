@@ -1,4 +1,4 @@
-// Real daemons, and nodes that are their clients. CANOPY_TEST_DAEMON selects a released daemon.
+// Real daemons, and nodes that are their clients.
 #pragma once
 
 #include <csignal>
@@ -56,7 +56,6 @@ class Result {
   }()
 
 inline GroupName group(const std::string& name) { return {name, ""}; }
-inline bool has_released_daemon() { return std::getenv("CANOPY_TEST_DAEMON") != nullptr; }
 
 inline Texts numbers(int first, int end) {
   Texts texts;

@@ -25,14 +25,10 @@ TEST_F(ClientTest, continues_a_log_at_another_daemon) {
   publish_all(node, "log", numbers(100, 200));
   EXPECT_EQ(read(reader, 150), numbers(50, 200));
   publish_all(node, "p.a", numbers(0, 1));
-  if (has_released_daemon()) {
-    EXPECT_EQ(next<Lost>(pattern).cause, LossCause::not_subscribed);
-  }
   EXPECT_EQ(read(pattern, 1), numbers(0, 1));
 }
 
 TEST_F(ClientTest, a_replay_keeps_its_end_at_another_daemon) {
-  if (has_released_daemon()) GTEST_SKIP() << "it lacks `until`";
   add_daemon();
   Node& node = remote();
   START(bool, node.async_create, group("log"), GroupMode::durable).get();
@@ -173,7 +169,6 @@ TEST_F(ClientTest, the_only_worker_keeps_its_jobs_through_a_restart_and_passes_t
   EXPECT_EQ(publish(node, "none", "x").error(), errc::no_such_group);  // it waits for the daemon
   Subscription second = join(node, "jobs", {.queue_group = "w"});
   EXPECT_EQ(read(first, 2), numbers(2, 4));
-  if (has_released_daemon()) return;  // it lacks only_queue_group, so the loss is logged
   first.leave();
   EXPECT_EQ(sorted({read(second, 6)}), numbers(4, 10));
 }

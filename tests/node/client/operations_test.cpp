@@ -131,7 +131,6 @@ TEST_F(ClientTest, an_unread_subscription_holds_up_no_other) {
 }
 
 TEST_F(ClientTest, a_stalled_group_holds_up_no_other) {
-  if (has_released_daemon()) GTEST_SKIP() << "it refuses flow=wait";
   Node& node = local();
   Subscription slow = join(node, "slow", {.queue_bytes_max = 1 << 20, .flow = FlowPolicy::wait});
   Subscription other = join(node, "other");
@@ -235,14 +234,13 @@ TEST_F(ClientTest, inspects_the_cluster_and_changes_access_lists) {
             ErrorCause::deleted);
 }
 
-TEST_F(ClientTest, refuses_only_the_options_that_its_daemon_would_ignore) {
+TEST_F(ClientTest, accepts_the_options_of_routes_and_queue_groups) {
   Node& node = local();
-  const error_code expected = has_released_daemon() ? errc::unsupported : error_code();
   for (const JoinOptions& options :
        {JoinOptions{.direct = true}, {.prefetch = 1}, {.queue_group = "w", .at_most_once = true}})
-    EXPECT_EQ(START(Subscription, node.async_join, group("g"), options).error(), expected);
+    EXPECT_FALSE(START(Subscription, node.async_join, group("g"), options).error());
   const Subscription worker = join(node, "jobs", {.queue_group = "w"});
-  EXPECT_EQ(publish(node, "jobs", "x", {.only_queue_group = "w"}).error(), expected);
+  EXPECT_FALSE(publish(node, "jobs", "x", {.only_queue_group = "w"}).error());
 }
 
 TEST_F(ClientTest, a_forked_child_leaves_the_connections_alone) {

@@ -16,9 +16,7 @@ namespace {
 
 std::vector<std::string> command_line(const std::string& name, const std::string& control,
                                       const std::vector<std::string>& arguments) {
-  const char* const released = std::getenv("CANOPY_TEST_DAEMON");
-  std::vector<std::string> words{released ? released : CANOPY_BIN_DIR "/canopyd", "--name", name,
-                                 "--control", control};
+  std::vector<std::string> words{CANOPY_BIN_DIR "/canopyd", "--name", name, "--control", control};
   if (std::find(arguments.begin(), arguments.end(), "--listen") == arguments.end())
     words.insert(words.end(), {"--listen", "127.0.0.1:0"});
   words.insert(words.end(), arguments.begin(), arguments.end());

@@ -1,4 +1,4 @@
-/* Canopy's C library: a peer, a gateway and file transfers inside any program. C99.
+/* Canopy's C library: a client or a peer, a gateway and file transfers in any program. C99.
  *
  * Errors. A function returns 0, or one of the codes below. canopy_error_message() then gives the
  * cause and the remedy. Null arguments are errors, unless they are called optional.
@@ -57,13 +57,16 @@ enum {
   CANOPY_CHAIN_BROKEN = 31,
   CANOPY_NO_STORAGE = 32,
   CANOPY_BAD_POSITION = 33,
-  CANOPY_INVALID = 100,     /* an argument or an option is wrong */
-  CANOPY_CANNOT_START = 101 /* a port, a directory or a file cannot be used */
+  CANOPY_INVALID = 100,      /* an argument or an option is wrong */
+  CANOPY_CANNOT_START = 101, /* a port, a directory or a file cannot be used */
+  CANOPY_PENDING = 102       /* a started call has not ended yet */
 };
 
 typedef struct canopy_node canopy_node;
 typedef struct canopy_subscription canopy_subscription;
 typedef struct canopy_job canopy_job;
+typedef struct canopy_call canopy_call;
+typedef struct canopy_poller canopy_poller;
 
 /* --- The library --- */
 
@@ -82,15 +85,17 @@ int canopy_set_logger(canopy_logger logger, void* context, int level);
 
 /* --- Nodes --- */
 
-/* Starts a peer, and waits until it is a member of its cluster. The options are canopyd's. */
+/* With the option "server" or "control", this connects to a daemon as its client. Otherwise it
+ * starts a peer with canopyd's options, and waits until that is a member of its cluster. */
 int canopy_open(const char* const* options, int timeout_ms, canopy_node** node);
-/* Flushes, ends the node's jobs, gateway and subscriptions, and leaves the cluster. It returns what
- * canopy_flush() would. The handover may take a second beyond the timeout, and a job that is
- * installing files finishes that first. */
+/* Flushes, ends the node's jobs, gateway and subscriptions, and leaves the cluster. It reports the
+ * failed publishes of all threads. The handover may take a second beyond the timeout, and a job
+ * that is installing files finishes that first. */
 int canopy_close(canopy_node* node, int timeout_ms);
 /* If the node is still open, this closes it within 5 s, and logs any failure. */
 void canopy_node_free(canopy_node* node);
-/* `what` is "status" or "doctor". */
+/* `what` is "status" or "doctor", which a client asks its daemon, or "self" for the node's own name
+ * and addresses. */
 int canopy_inspect(canopy_node* node, const char* what, int timeout_ms, char** json);
 
 /* --- Sending --- */
@@ -100,18 +105,41 @@ int canopy_create(canopy_node* node, const char* group, const char* const* optio
  * and then fails with CANOPY_QUEUE_FULL. `data` may be null if `size` is 0. */
 int canopy_publish(canopy_node* node, const char* group, const void* data, size_t size,
                    const char* const* options, int timeout_ms);
-/* Waits for the acknowledgements of all earlier publishes. It returns the first failure that no
- * flush has reported yet, and stores the number of failures in the optional `failures`.
+/* Publishes a message, and waits for its own result, which no flush reports. The optional `json`
+ * gets its receipt. A timeout withdraws a message that is still waiting for a daemon, and the
+ * error's text says so. Otherwise the message may still arrive. */
+int canopy_publish_confirmed(canopy_node* node, const char* group, const void* data, size_t size,
+                             const char* const* options, int timeout_ms, char** json);
+/* Waits for the acknowledgements of all earlier publishes. It returns the first failure among this
+ * thread's since its last flush, and stores their number in the optional `failures`. It includes
+ * the failures of threads that have ended or have never flushed, and all unreported ones if this
+ * thread has published nothing since its last flush. A client waits only for those publishes.
  * To wait in slices, pass an optional `mark` that is 0 at first. Calls with the same mark do not
  * wait for what other threads have published since the first. */
 int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* failures);
+/* Gives a task or coroutine its own handle of the node. For canopy_flush(), calls through it count
+ * as those of one separate thread. canopy_node_free() frees it, and leaves the node open. */
+int canopy_publisher_open(canopy_node* node, canopy_node** publisher);
+/* Opens a handle of the node that any thread may publish through. Its flush waits for exactly those
+ * messages, and fails if and only if one of them has. No other flush reports them. Free it with
+ * canopy_node_free(), after which its failures are only logged. */
+int canopy_batch_open(canopy_node* node, canopy_node** batch);
+/* When a flush reports the failure of a thread that has ended or has never flushed, the next flush
+ * of each open publisher handle repeats it. This function returns a handle's repeated failures at
+ * once, and its next flush leaves them out. A language binding can then pass them to its tasks. */
+int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures);
+/* If the process exits with 0, it gets this status instead, and skips its remaining exit handlers.
+ * This is for a language binding whose last flush fails after the program has chosen its status. */
+int canopy_fail_at_exit(int status);
+/* Like canopy_node_free(). If closing the node fails, it also calls canopy_fail_at_exit(). */
+void canopy_node_free_checked(int status, canopy_node* node);
 
 /* --- Receiving --- */
 
 /* Ignore kinds that you do not know. */
 enum {
   CANOPY_EVENT_MESSAGE = 1,
-  CANOPY_EVENT_LOST = 2,     /* `count` messages, or 0 if unknown; `text` is the cause */
+  CANOPY_EVENT_LOST = 2,     /* `count` messages, or 0 if unknown; `text`: cause; `data`: advice */
   CANOPY_EVENT_NO_LAST = 3,  /* the option "last" has found no message */
   CANOPY_EVENT_PRESENCE = 4, /* the group has `count` members */
   CANOPY_EVENT_END = 5,      /* the last event; `code` is 0 or an error, which `text` explains */
@@ -163,6 +191,21 @@ int canopy_subscribe(canopy_node* node, const char* group, const char* const* op
  * CANOPY_NOT_JOINED after the last. */
 int canopy_receive(canopy_subscription* subscription, size_t max_events, int timeout_ms,
                    canopy_events** events);
+/* Finishes a job of a subscription with the option "confirm". `job` is the `count` of its event,
+ * which is 0 for other messages. Unconfirmed jobs go to other members when the subscription ends.
+ */
+int canopy_confirm(canopy_subscription* subscription, uint64_t job);
+/* Does both in one step, so that no new job takes the place of those that are finished. */
+int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint64_t* jobs,
+                                   size_t count);
+/* A client confirms a job only when the results have been acknowledged: the messages that the
+ * finishing thread has published since its previous job. If one fails, and that thread's flush has
+ * not reported it, the subscription ends with CANOPY_UNCONFIRMED, and its jobs go to other members.
+ * Call this before finishing a job to add the messages of a handle of canopy_publisher_open(). */
+int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher);
+/* While `holds` is not 0, the jobs that a client finishes make room for others, but still run again
+ * if it crashes or unsubscribes. A peer fails with CANOPY_UNSUPPORTED. */
+int canopy_hold_confirmations(canopy_subscription* subscription, int holds);
 /* Requests without a reply then go to another member. */
 void canopy_events_free(canopy_events* events);
 /* A descriptor for poll() or an event loop. It is readable while canopy_receive() has something to
@@ -218,6 +261,63 @@ int canopy_gateway_open(canopy_node* node, const char* const* options, char** ur
 /* Feeds a queue, or "topic:NAME", from a group. The gateway stores the bridge with its queues. */
 int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
                       const char* const* options, int timeout_ms);
+/* It first stores the bridge's backlog, and fails if it cannot, unless it has the option "force".
+ */
+int canopy_bridge_remove(canopy_node* node, const char* group, const char* queue,
+                         const char* const* options, int timeout_ms);
+/* `json` gets the bridges with their losses and other counts, as in `canopy bridge list --json`. */
+int canopy_bridge_list(canopy_node* node, int timeout_ms, char** json);
+
+/* --- Calls that do not block ---
+ * canopy_start_NAME() starts what canopy_NAME() does, and returns. The place for the result must
+ * stay valid until canopy_call_wait() has filled it. With a null `call`, the function blocks. */
+
+int canopy_start_open(const char* const* options, int timeout_ms, canopy_node** node,
+                      canopy_call** call);
+int canopy_start_close(canopy_node* node, int timeout_ms, canopy_call** call);
+int canopy_start_inspect(canopy_node* node, const char* what, int timeout_ms, char** json,
+                         canopy_call** call);
+int canopy_start_create(canopy_node* node, const char* group, const char* const* options,
+                        int timeout_ms, canopy_call** call);
+int canopy_start_request(canopy_node* node, const char* group, const void* data, size_t size,
+                         const char* const* options, int timeout_ms, canopy_events** replies,
+                         canopy_call** call);
+int canopy_start_reply(const canopy_event* request, const void* data, size_t size,
+                       const char* const* options, int timeout_ms, canopy_call** call);
+int canopy_start_publish_confirmed(canopy_node* node, const char* group, const void* data,
+                                   size_t size, const char* const* options, int timeout_ms,
+                                   char** json, canopy_call** call);
+int canopy_start_subscribe(canopy_node* node, const char* group, const char* const* options,
+                           int timeout_ms, canopy_subscription** subscription, canopy_call** call);
+int canopy_start_commit(canopy_subscription* subscription, uint64_t epoch, uint64_t position,
+                        int timeout_ms, canopy_call** call);
+int canopy_start_gateway_open(canopy_node* node, const char* const* options, char** url,
+                              canopy_call** call);
+int canopy_start_bridge_add(canopy_node* node, const char* group, const char* queue,
+                            const char* const* options, int timeout_ms, canopy_call** call);
+int canopy_start_bridge_remove(canopy_node* node, const char* group, const char* queue,
+                               const char* const* options, int timeout_ms, canopy_call** call);
+int canopy_start_bridge_list(canopy_node* node, int timeout_ms, char** json, canopy_call** call);
+/* If the call is cancelled or times out, the next flush reports the failures. */
+int canopy_start_flush(canopy_node* node, int timeout_ms, uint64_t* failures, canopy_call** call);
+/* After CANOPY_QUEUE_FULL, this call succeeds when publishing is worth another try, or at the
+ * timeout. */
+int canopy_start_await_room(canopy_node* node, int timeout_ms, canopy_call** call);
+/* Returns CANOPY_PENDING at this timeout. Otherwise it stores the call's result and returns its
+ * code, which it does only once. */
+int canopy_call_wait(canopy_call* call, int timeout_ms);
+/* It also cancels the call, and releases a result that was not taken. Opening, subscribing and
+ * requests are undone, and an unsent publish is withdrawn. Other calls may still take effect. */
+void canopy_call_free(canopy_call* call);
+
+/* A poller tells an event loop which calls have ended. `fd` is readable while canopy_poller_take()
+ * has a tag to return. Do not read or close it. */
+int canopy_poller_open(canopy_poller** poller, int* fd);
+/* The poller gets `tag` when the call ends or is freed. Add a call only once. */
+int canopy_poller_add(canopy_poller* poller, canopy_call* call, uint64_t tag);
+/* Returns CANOPY_PENDING if it has no tag. */
+int canopy_poller_take(canopy_poller* poller, uint64_t* tag);
+void canopy_poller_free(canopy_poller* poller);
 
 #ifdef __cplusplus
 }

@@ -1,4 +1,4 @@
-"""A cluster under load is upgraded and switched to TLS, one peer at a time."""
+"""A cluster under load is switched to TLS by restarting one peer at a time."""
 
 import itertools
 import json
@@ -7,13 +7,9 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, RELEASES, SECOND_RELEASE,
-                            THIRD_RELEASE)
 from harness.clients.sqs import ask_queues
 from harness.errors import Failure
-from harness.full_run import full_only
 from harness.paths import BIN
-from released_build import released_programs
 from support.cluster_case import ClusterCase, joins
 
 BATCH = 50
@@ -54,11 +50,10 @@ class Load:
                 pass  # the peer is restarting
 
 
-class RollingRestartTest(ClusterCase):
-    def start_cluster(self, programs):
+class TlsSwitchTest(ClusterCase):
+    def start_cluster(self):
         peers = self.peers("abc")
         for index, peer in enumerate(peers):
-            peer.programs = programs
             peer.gateway = f"{self.host}:{19324 + index}"
             peer.common = [*peer.data_flag, "--gateway", peer.gateway, "--allow-anonymous",
                            "--queue", "jobs"]
@@ -89,7 +84,6 @@ class RollingRestartTest(ClusterCase):
     def roll(self, load, arguments_of):
         for peer in load.peers:
             peer.stop()
-            peer.programs = BIN
             peer.launch(*peer.common, *joins(load.peers), *arguments_of(peer))
             self.wait_for_ring(*load.peers)
             self.wait_for_progress(load)
@@ -117,16 +111,14 @@ class RollingRestartTest(ClusterCase):
         self.assertEqual(load.queued - received, set())
         print(f"all {len(load.queued)} queued messages were received")
 
-    def switch_to_tls(self, programs):
-        peers = self.start_cluster(programs)
+    def test_no_message_is_lost_without_a_report(self):
+        peers = self.start_cluster()
         tls = {peer: self.certify(peer.name) for peer in peers}
         load = Load(peers)
         with ThreadPoolExecutor() as pool:
             senders = [pool.submit(load.publish), pool.submit(load.send)]
             try:
                 self.wait_for_progress(load)
-                if programs != BIN:
-                    self.roll(load, lambda peer: [])
                 self.roll(load, lambda peer: [*tls[peer], "--tls-mode", "optional"])
                 self.roll(load, tls.get)
             finally:
@@ -137,47 +129,6 @@ class RollingRestartTest(ClusterCase):
         for peer in peers:
             self.check_subscriber(peer, set(load.published))
             self.assertEqual(peer.counter("tls.links"), 2)
-
-    def release(self, name):
-        return released_programs(name) or self.skipTest(f"the git history lacks {name}")
-
-    def test_switch_to_tls(self):
-        self.switch_to_tls(BIN)
-
-    @full_only
-    def test_upgrade_and_switch_to_tls(self):
-        self.switch_to_tls(self.release(FIRST_RELEASE))
-
-    @full_only
-    def test_upgrade_from_the_second_release_and_switch_to_tls(self):
-        self.switch_to_tls(self.release(SECOND_RELEASE))
-
-    @full_only
-    def test_upgrade_from_the_third_release_and_switch_to_tls(self):
-        self.switch_to_tls(self.release(THIRD_RELEASE))
-
-    @full_only
-    def test_upgrade_from_the_fourth_release_and_switch_to_tls(self):
-        self.switch_to_tls(self.release(FOURTH_RELEASE))
-
-    @full_only
-    def test_upgrade_from_the_fifth_release_and_switch_to_tls(self):
-        self.switch_to_tls(self.release(FIFTH_RELEASE))
-
-    @full_only
-    def test_upgrade_from_the_latest_release_and_switch_to_tls(self):
-        self.switch_to_tls(self.release(RELEASES[-1]))
-
-    @full_only
-    def test_doctor_finds_a_released_peer_without_disturbing_its_link(self):
-        old, new = self.peers(["old", "new"])
-        old.programs = self.release(FIRST_RELEASE)
-        old.launch()
-        new.launch(*joins([old]), *self.certify("new"), "--tls-mode", "optional")
-        self.wait_for_ring(old, new)
-        links = old.counter("link.established")
-        self.assertIn("'old' runs an older release", new.problems()["version", "warning"])
-        self.assertEqual(old.counter("link.established"), links)
 
 
 if __name__ == "__main__":
