@@ -81,8 +81,8 @@ class DiagnosisCase(WebCase):
 
         def steady_reports():
             """A finding may come or go while they are read, so the doctor is asked again."""
-            reports = has_settled() and (peer.ok("/v1/health", token="inspect"), peer.query("status"),
-                                         peer.metrics())
+            reports = has_settled() and (peer.ok("/v1/health", token="inspect"),
+                                         peer.query("status"), peer.metrics())
             return reports and has_settled() and reports
 
         health, status, metrics = until(steady_reports,

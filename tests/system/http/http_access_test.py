@@ -42,7 +42,8 @@ class Access(WebCase):
                         self.assertEqual(response.status, 403)
                     else:
                         self.assertIn(response.status, (400, 404))
-        self.assertEqual([self.a.call("/", token=token)[0] for token in (None, "inspect")], [401, 200])
+        self.assertEqual([self.a.call("/", token=token)[0] for token in (None, "inspect")],
+                         [401, 200])
 
     def test_only_streams_take_the_token_in_the_query(self):
         query = f"?access_token={TOKENS['inspect']}"
@@ -143,7 +144,8 @@ class Access(WebCase):
         path.write_text(f"{TOKENS['inspect']} inspect\n")
         peer.process.send_signal(signal.SIGHUP)
         self.assertEqual(events.next()["error"], "unauthorized")
-        self.assertEqual([peer.call("/v1/ring", token=t)[0] for t in ("admin", "inspect")], [401, 200])
+        self.assertEqual([peer.call("/v1/ring", token=t)[0] for t in ("admin", "inspect")],
+                         [401, 200])
 
     def test_tls_and_certificate_expiry(self):
         certificate, key = self.certificate(days=2)

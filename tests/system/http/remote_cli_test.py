@@ -22,7 +22,8 @@ SPARE = "spare-0123456789abcdef"
 
 # Each command, with the right that it needs, in an order in which all of them succeed.
 COMMANDS = [
-    ("inspect", "status"), ("inspect", "ring"), ("inspect", "groups"), ("inspect", "route --name x"),
+    ("inspect", "status"), ("inspect", "ring"), ("inspect", "groups"),
+    ("inspect", "route --name x"),
     ("inspect", "doctor"), ("admin", "create log --mode durable"), ("publish", "publish log one"),
     ("watch", "join log --from earliest --count 1"), ("inspect", "tree log"),
     ("inspect", "members log"), ("inspect", "access log"), ("inspect", "history log"),

@@ -283,7 +283,8 @@ class Work(RightsCase):
         self.assertEqual([client.next(), *client.flush()], [Message("demoted", "1", b"x")])
 
     def test_the_console_learns_the_rights(self):
-        for rights, listed in (("inspect", ["inspect"]), ("inspect,publish", ["inspect", "publish"]),
+        for rights, listed in (("inspect", ["inspect"]),
+                               ("inspect,publish", ["inspect", "publish"]),
                                ("admin", ["inspect", "work", "publish", "admin"])):
             self.peer.ok("/", token=token(rights))
             self.assertEqual(self.peer.ok("/v1/status", token=token(rights))["rights"], listed)
