@@ -2,6 +2,8 @@
 
 import json
 import subprocess
+import sys
+import unittest
 from contextlib import closing, contextmanager
 
 from harness.cluster.ring import Ring
@@ -16,12 +18,14 @@ THIRD_RELEASE = "ae117b8c"
 FOURTH_RELEASE = "97d2126f"
 FIFTH_RELEASE = "6ba68a43"
 SIXTH_RELEASE = "d748670f"
+SEVENTH_RELEASE = "89312439"
 RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE,
-            SIXTH_RELEASE)
+            SIXTH_RELEASE, SEVENTH_RELEASE)
 FIXTURES = SOURCE / "tests/data/compat"
 CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
 TIMEOUT_S = 120
+SKIPPED = 77
 
 
 def is_at_least(release, oldest):
@@ -34,6 +38,17 @@ def skip_between_releases(test):
     cases = next(each for each in type(test).__mro__ if name in vars(each))
     if not FULL and test.release not in (cases.oldest, RELEASES[-1]):
         test.skipTest("needs a full run")
+
+
+def main():
+    """Exits with the status for a skipped test file if every class was skipped."""
+    result = unittest.main(exit=False).result
+    if not result.wasSuccessful():
+        sys.exit(1)
+    if not result.testsRun:
+        for reason in sorted({reason for _, reason in result.skipped}):
+            print(f"skipped: {reason}")
+        sys.exit(SKIPPED)
 
 
 def run(*command, stdin="", status=0):

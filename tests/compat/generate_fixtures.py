@@ -12,7 +12,8 @@ from pathlib import Path
 
 import stored_contents as contents
 from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FIXTURES, FOURTH_RELEASE, RELEASES,
-                            SIXTH_RELEASE, THIRD_RELEASE, is_at_least, run, temporary_ring)
+                            SEVENTH_RELEASE, SIXTH_RELEASE, THIRD_RELEASE, is_at_least, run,
+                            temporary_ring)
 from databases import Databases
 from received_files import (write_kept_hotfix, write_kept_versions, write_received_files,
                             write_saved_entries)
@@ -73,6 +74,8 @@ def write_archive(programs, release, store):
             handles[WORKING_QUEUE], returned = contents.hold_messages(client)
         if stores_transfers:
             contents.fill_releases(ring, client)
+        if is_at_least(release, SEVENTH_RELEASE):
+            contents.send_many_names(ring, client)
         assert not ring.stop()
         ring.daemons.clear()
 
@@ -88,10 +91,13 @@ def write_archive(programs, release, store):
         if later:
             client.run("publish", "vault", "not bridged yet")
             contents.leave_undelivered_job(client)
+        directory = ring.folder / ("backup" if store == "backup" else PEER)
+        if store == "backup":
+            client.run("backup", directory)
         client.daemon.process.kill()
         client.daemon.process.wait()
         with tarfile.open(data.archive, "w:xz") as archive:
-            archive.add(ring.folder / PEER, PEER,
+            archive.add(directory, PEER,
                         filter=lambda entry: None if "/LOG" in entry.name else entry)
             if stores_transfers:
                 archive.add(ring.folder / HOSTS, HOSTS)
@@ -107,7 +113,7 @@ def save(path, value):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", choices=RELEASES)
-    parser.add_argument("programs", type=Path, help="directory with the release's canopyd and canopy")
+    parser.add_argument("programs", type=Path, help="directory with the release's programs")
     arguments = parser.parse_args()
     release, programs = arguments.release, arguments.programs.resolve()
     folder = FIXTURES / release
@@ -121,7 +127,7 @@ def main():
     if is_at_least(release, FIFTH_RELEASE):
         write_kept_versions(programs, release)
         write_kept_hotfix(programs, release)
-    if is_at_least(release, SIXTH_RELEASE):
+    if release == SIXTH_RELEASE:
         write_saved_entries(programs, release)
 
 

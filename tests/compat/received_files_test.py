@@ -4,8 +4,9 @@ import shutil
 import tarfile
 import unittest
 
-from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, SIXTH_RELEASE, TIMEOUT_S,
-                            load_fixture, skip_between_releases, start_peer, temporary_ring)
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, SEVENTH_RELEASE, SIXTH_RELEASE,
+                            TIMEOUT_S, load_fixture, skip_between_releases,
+                            start_peer, temporary_ring)
 from harness.waiting import wait_until
 from received_files import (GROUP, KEEPING, archive_of, hotfix_sends, make_sources, make_version,
                             partial_weights, receiver, snapshot)
@@ -165,6 +166,10 @@ class SixthReleaseTest(KeptVersionCases, unittest.TestCase):
                 self.client.run("file", "send", GROUP, make_version(into.parent, number),
                                 "--replace", "--require", "1")
             wait_until(lambda: not any(tree.exists() for tree in old), "their removal", TIMEOUT_S)
+
+
+class SeventhReleaseTest(KeptVersionCases, unittest.TestCase):
+    release = SEVENTH_RELEASE
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@ import json
 from compat_support import TIMEOUT_S
 from databases import Databases
 from received_files import KEEPING, hotfix_sends, make_version, receiver
-from stored_state import (HOSTS, MESSAGE_GROUPS, PEER, TOPICS, WORKING_QUEUE, token_file,
-                          wait_for_message)
+from stored_state import (HOSTS, MANY_NAMES, MESSAGE_GROUPS, PEER, TOPICS, WORKING_QUEUE,
+                          token_file, wait_for_message)
 
 ATTRIBUTES = {"text": {"DataType": "String", "StringValue": "Grüße <&>"},
               "number": {"DataType": "Number", "StringValue": "12.5"},
@@ -207,6 +207,14 @@ def fill_releases(ring, client):
     with receiver(client, "restricted", ring.folder / "restricted", *KEEPING):
         client.run("file", "send", "restricted", *sends[0][0])
         client.run("file", "withdraw", "restricted", "tree")
+
+
+def send_many_names(ring, client):
+    """Stores a list of transfers that is too long for the first field of its announcement."""
+    with receiver(client, "many", ring.folder / HOSTS / "many"):
+        for name in MANY_NAMES:
+            (ring.folder / name).write_text(name)
+            client.run("file", "send", "many", ring.folder / name)
 
 
 def replace_original(ring, client):

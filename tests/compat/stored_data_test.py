@@ -6,12 +6,15 @@ import json
 import unittest
 
 from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, RELEASES,
-                            SECOND_RELEASE, SIXTH_RELEASE, THIRD_RELEASE, TIMEOUT_S, differences,
-                            run, skip_between_releases)
+                            SECOND_RELEASE, SEVENTH_RELEASE, SIXTH_RELEASE, THIRD_RELEASE,
+                            TIMEOUT_S, differences, run, skip_between_releases)
 from harness.full_run import FULL, full_only
 from received_files import KEEPING, hotfix_sends, receiver, snapshot
-from stored_state import (HOSTS, MESSAGE_GROUPS, PEER, PHASES, STORES, TOPICS, WORKING_QUEUE,
-                          StoredData, read_state, receive_all, token_file, wait_for_message)
+from stored_state import (HOSTS, MANY_NAMES, MESSAGE_GROUPS, PEER, PHASES, STORES, TOPICS,
+                          WORKING_QUEUE, StoredData, read_state, receive_all, token_file,
+                          wait_for_message)
+
+DENIED, MODE_CONFLICT = 16, 24
 
 
 class ContentsTest(unittest.TestCase):
@@ -55,6 +58,31 @@ class ContentsTest(unittest.TestCase):
             data.ring.daemons.clear()
 
         self.check_each_store(check_and_restart)
+
+
+class NameRecordsTest(unittest.TestCase):
+    """Without the files of its definitions, a daemon knows its groups only from names.log."""
+
+    def start_without(self, *patterns):
+        data = self.enterContext(StoredData.unpacked(SEVENTH_RELEASE, "embedded"))
+        for pattern in patterns:
+            paths = list((data.ring.folder / PEER).glob(pattern))
+            self.assertTrue(paths, pattern)
+            for path in paths:
+                path.unlink()
+        return data.start(CURRENT)
+
+    def test_a_name_cannot_be_created_again_with_a_weaker_mode_or_open_to_anyone(self):
+        client = self.start_without("groups/*.group")
+        for group in (f"recreated-{phase}" for phase in PHASES):
+            for mode, code in ("best-effort", MODE_CONFLICT), ("ordered", DENIED):
+                refusal = client.json("create", group, "--mode", mode, status=1)
+                self.assertEqual(refusal["error"]["code"], code, refusal)
+
+    def test_nothing_else_in_the_directory_protects_those_names(self):
+        client = self.start_without("groups/*.group", "names.log")
+        for phase in PHASES:
+            self.assertFalse(client.json("create", f"recreated-{phase}")["existed"])
 
 
 class QueueCases:
@@ -240,6 +268,10 @@ class KeyAndFileCases(InFlightCases):
         _, (_, whole), _ = hotfix_sends(self.data.ring.folder)
         self.assertEqual(snapshot(self.go_back("releases")), whole)
 
+
+class SavedOriginalCases(KeyAndFileCases):
+    oldest = SIXTH_RELEASE
+
     def test_the_saved_original_directory_of_a_host_stays_readable(self):
         into = self.data.ring.folder / HOSTS / "replacing"
         with receiver(self.client, "replacing", into, *KEEPING):
@@ -247,6 +279,21 @@ class KeyAndFileCases(InFlightCases):
         self.assertIn(".canopy-files-old-", refusal["receivers"][0]["problem"])
         self.assertEqual([path.read_text() for path in into.glob(".canopy-files-old-*/**/own")],
                          ["original"])
+
+
+class OriginalAndLongCatalogCases(KeyAndFileCases):
+    oldest = SEVENTH_RELEASE
+
+    def test_going_back_from_the_first_replacement_gives_the_directory_of_the_host(self):
+        self.assertEqual({path.name: path.read_text()
+                          for path in self.go_back("replacing").iterdir()}, {"own": "original"})
+
+    def test_a_new_host_gets_every_name_of_a_long_list_of_transfers(self):
+        late = self.data.ring.folder / "late"
+        with receiver(self.client, "many", self.data.ring.folder / HOSTS / "many"):
+            self.client.run("file", "receive", "many", "--into", late, "--until-current")
+        self.assertEqual({path.name: path.read_text() for path in late.glob("name-*")},
+                         {name: name for name in MANY_NAMES})
 
 
 class FirstDirectoryTest(QueueCases, unittest.TestCase):
@@ -290,12 +337,26 @@ class FifthDatabaseTest(InFlightCases, unittest.TestCase):
     release, store = FIFTH_RELEASE, "postgres"
 
 
-class SixthDirectoryTest(KeyAndFileCases, unittest.TestCase):
+class SixthDirectoryTest(SavedOriginalCases, unittest.TestCase):
     release, store = SIXTH_RELEASE, "embedded"
 
 
-class SixthDatabaseTest(KeyAndFileCases, unittest.TestCase):
+@full_only
+class SixthDatabaseTest(SavedOriginalCases, unittest.TestCase):
     release, store = SIXTH_RELEASE, "postgres"
+
+
+class SeventhDirectoryTest(OriginalAndLongCatalogCases, unittest.TestCase):
+    release, store = SEVENTH_RELEASE, "embedded"
+
+
+class SeventhDatabaseTest(OriginalAndLongCatalogCases, unittest.TestCase):
+    release, store = SEVENTH_RELEASE, "postgres"
+
+
+@full_only
+class SeventhBackupTest(OriginalAndLongCatalogCases, unittest.TestCase):
+    release, store = SEVENTH_RELEASE, "backup"
 
 
 if __name__ == "__main__":

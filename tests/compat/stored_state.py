@@ -5,20 +5,23 @@ import tarfile
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, RELEASES, SIXTH_RELEASE,
-                            THIRD_RELEASE, TIMEOUT_S, is_at_least, load_fixture, start_peer,
-                            temporary_ring)
+from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, RELEASES, SEVENTH_RELEASE,
+                            SIXTH_RELEASE, THIRD_RELEASE, TIMEOUT_S, is_at_least, load_fixture,
+                            start_peer, temporary_ring)
 from databases import Databases
 from harness.clients.sqs import SqsClient
 
 # "postgres" is a data directory with storage.json, and a dump of each of two pools.
-STORES = {FIRST_RELEASE: ["embedded"], **dict.fromkeys(RELEASES[1:], ["embedded", "postgres"])}
+# "backup" is what `canopy backup` has copied from an embedded store.
+STORES = {FIRST_RELEASE: ["embedded"], **dict.fromkeys(RELEASES[1:], ["embedded", "postgres"]),
+          SEVENTH_RELEASE: ["embedded", "postgres", "backup"]}
 PEER = "released"
 HOSTS = "hosts"  # beside the data directory; it has receivers' directories, named by group
 TOPICS = "arn:aws:sns:us-east-1:000000000000"
 WORKING_QUEUE = "working"
 PHASES = ("flushed", "logged")
 MESSAGE_GROUPS = [f"c{number:03}" for number in range(300)]
+MANY_NAMES = [f"name-{number:02}" for number in range(34)]  # a catalog's first list holds 32
 
 
 class StoredData:
@@ -169,6 +172,7 @@ def read_state(data, client):
         state["definitions"] = [read_definitions(client, phase) for phase in PHASES]
         # A restricted group answers only after some seconds, and its list is never in a database.
         groups = ["releases", "replacing", *([] if data.databases else ["restricted"])]
+        groups += ["many"] if is_at_least(data.release, SEVENTH_RELEASE) else []
         state["transfers"] = {group: client.json("file", "status", group)["transfers"]
                               for group in groups}
     if data.databases:
