@@ -1,41 +1,22 @@
 // Records and messages that are serialised by position keep the bytes that they had in releases.
-//
-// With CANOPY_RECORD_BYTES=FILE, the tests append their samples to FILE instead of checking them.
-#include <cstdlib>
-#include <fstream>
-
-#include <boost/algorithm/hex.hpp>
-
-#include "base/text.hpp"
+#include "compat/recorded_bytes.hpp"
 #include "compat/released_members.hpp"
 #include "storage/queue/format/receive_note.hpp"
 
 namespace canopy::compat {
 namespace {
 
-std::string released_bytes(const std::string& name) {
-  for (const std::string release : {"8ee1399", "97d2126f"}) {
-    std::ifstream file(CANOPY_TEST_DATA_DIR "/compat/" + release + "/packed-bytes.txt");
-    for (std::string found, hex; file >> found >> hex;)
-      if (found == name) return boost::algorithm::unhex(hex);
-  }
-  throw std::runtime_error("packed-bytes.txt has no entry " + name);
-}
-
 // Decodes the bytes and encodes the result.
 using Recode = std::string (*)(const Buffer&);
 
 void check_bytes(const std::string& name, const Sampler& sampler, const std::string& encoded,
                  Recode recode) {
-  if (const char* path = std::getenv("CANOPY_RECORD_BYTES")) {
-    std::ofstream(path, std::ios::app) << name << ' ' << to_hex(encoded) << '\n';
-    return;
-  }
+  if (record_bytes(name, encoded)) return;
   const std::string released = released_bytes(name);
-  EXPECT_EQ(to_hex(recode(Buffer::copy_of(released))), to_hex(encoded)) << "reading " << name;
+  EXPECT_EQ(hex_of(recode(Buffer::copy_of(released))), hex_of(encoded)) << "reading " << name;
   EXPECT_GE(encoded.size(), released.size()) << "writing " << name;
   if (!sampler.has_grown()) {
-    EXPECT_EQ(to_hex(encoded), to_hex(released)) << "writing " << name;
+    EXPECT_EQ(hex_of(encoded), hex_of(released)) << "writing " << name;
   }
 }
 

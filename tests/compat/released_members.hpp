@@ -1,4 +1,4 @@
-// The members and enumerators that serialised types had in 8ee1399. Stored data and older gateways
+// The members and enumerators that serialised types had in 8ee1399. Stored data and forwarded calls
 // depend on their order. If a type moves or a member is renamed, follow it here, and change nothing
 // else.
 #pragma once
