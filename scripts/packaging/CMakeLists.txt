@@ -52,6 +52,7 @@ install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
 install(FILES canopyd.toml compose.yaml compose.auth.yaml compose.tls.yaml
   compose.clients-tls.yaml kubernetes.yaml
   ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/alerts.yml
+  ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/dashboard.json
   DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)
 install(FILES copyright TYPE DOC)
 

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from harness.paths import SOURCE
 from harness.reference.markdown import Blocks, table
+from harness.reference.stable_metrics import STABLE, STABLE_SECTIONS
 
 COUNTER = re.compile(r'\{"(\w+\.[\w.]+)",\s*"([^"]+\.)"'
                      r'(?:\}|,\s*as_gauge\(\s*"(\w+)"|,\s*warns\(\s*"(\w+)")')
@@ -32,21 +33,43 @@ def declared() -> Iterator[Metric]:
             yield Metric(f"canopy_{name}", kind, meaning)
 
 
-def page() -> Blocks:
-    yield ("[Monitoring](../monitoring.md) says which metrics to watch. A daemon exports only "
-           "those of the features that it runs.")
-    metrics = sorted(declared(), key=lambda metric: (metric.counter.partition(".")[0], metric.name))
-    yield "## State and traffic"
+def stable_part(metrics: list[Metric]) -> Blocks:
+    by_name = {each.name: each for each in metrics}
+    if missing := STABLE - by_name.keys():
+        raise LookupError(f"stable metrics are no longer declared: {', '.join(sorted(missing))}")
+    yield "## Stable metrics"
+    for title, names in STABLE_SECTIONS.items():
+        yield f"### {title}"
+        yield table(["Metric", "Type", "Meaning", "Short name", "Check"],
+                    ([f"`{each.name}`", each.kind, each.meaning,
+                      each.counter and f"`{each.counter}`", each.check]
+                     for each in (by_name[name] for name in names)))
+
+
+def diagnostic_part(metrics: list[Metric]) -> Blocks:
+    yield "## Diagnostics"
+    yield ("**Any release may rename, change or remove these.** Where a table gives no type, a "
+           "metric that does not end in `_total`\nis a gauge.")
+    yield "### State and traffic"
     yield table(["Metric", "Type", "Meaning"],
                 ([f"`{each.name}`", each.kind, each.meaning] for each in metrics
                  if not each.counter))
-    yield "## Counters"
-    yield ("`canopy status --counters` prints these under their short names. A metric that does "
-           "not end in `_total` is a gauge.\nThe last column names the check of `canopy doctor` "
-           "that warns when the counter rises.")
     for prefix, group in itertools.groupby(metrics, lambda each: each.counter.partition(".")[0]):
         if prefix:
             yield f"### {prefix}"
             yield table(["Short name", "Metric", "Meaning", "Check"],
                         ([f"`{each.counter}`", f"`{each.name}`", each.meaning, each.check]
                          for each in group))
+
+
+def page() -> Blocks:
+    yield (f"The {len(STABLE)} [stable metrics](#stable-metrics) keep their names, types and "
+           "labels, so build alerts and dashboards on them.\nAll others are "
+           "[diagnostics](#diagnostics), which help to investigate a problem. "
+           "[Monitoring](../monitoring.md) says\nwhich metrics to watch. A daemon exports only "
+           "those of the features that it runs.")
+    yield ("`canopy status --counters` prints the metrics that have a short name. The column "
+           "*Check* names the check of\n`canopy doctor` that warns when the counter rises.")
+    metrics = sorted(declared(), key=lambda metric: (metric.counter.partition(".")[0], metric.name))
+    yield from stable_part(metrics)
+    yield from diagnostic_part([each for each in metrics if each.name not in STABLE])
