@@ -12,9 +12,13 @@ canopy_test_properties(RUN_SERIAL ON FILES
   system/packaging/release_test.py
   system/scale/canopy_bench_test.py)
 
-# These may have to build the releases first.
+# These may have to build a release first.
 canopy_test_properties(TIMEOUT 2400 FILES
-  compat/package_upgrade_test.py)
+  compat/cluster_upgrade_test.py
+  compat/package_upgrade_test.py
+  compat/version_refusal_test.py)
+# It repeats the tests of all examples, and compiles those in C++.
+canopy_test_properties(TIMEOUT 2400 FILES compat/released_manual_test.py)
 
 # These may have to make Debian roots first.
 canopy_test_properties(TIMEOUT 2400 FILES

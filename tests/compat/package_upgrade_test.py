@@ -1,4 +1,4 @@
-"""The manual's rolling upgrade, from the package of 8ee1399 and under load."""
+"""The manual's upgrade with a full stop, from the package of 8ee1399 and under load."""
 
 import shutil
 
@@ -59,9 +59,9 @@ class PackageUpgradeTest(SiteCase):
 
         self.give_package(self.folder / "canopy_current.deb")
         with load.running():
-            self.maintain("Rolling upgrade")
+            self.maintain("Upgrading")
             self.assertEqual(self.versions(), {"0.1.0"})
-            self.maintain("Rolling restart")
+            self.maintain("Upgrade with a full stop")
         self.assertEqual(self.versions(), {self.sh("canopy --version").split()[-1]})
         self.check_nothing_lost(load)
         for host in self.hosts:

@@ -1,6 +1,6 @@
 """Finds a release's daemon and CLI, or builds them from the git history into the cache.
 
-As a program, it prepares the releases in its arguments, or all.
+As a program, it prepares the releases in its arguments.
 """
 
 import os
@@ -8,19 +8,19 @@ import platform
 import shutil
 import subprocess
 import sys
+import unittest
 from functools import partial
 from pathlib import Path
 
-from compat_support import FIRST_RELEASE, RELEASES
 from harness.cache import cached_folder
+from harness.full_run import FULL
 from harness.paths import SOURCE
 
 PROGRAMS = ("canopyd", "canopy")
 
 
 def given_programs(release):
-    general = os.environ.get("CANOPY_RELEASED_BIN_DIR") if release == FIRST_RELEASE else None
-    return os.environ.get(f"CANOPY_RELEASED_BIN_DIR_{release}", general)
+    return os.environ.get(f"CANOPY_RELEASED_BIN_DIR_{release}")
 
 
 def build(commit, programs):
@@ -52,6 +52,15 @@ def released_programs(release):
     return cached_folder(f"releases/{system}-{platform.machine()}/{commit}", partial(build, commit))
 
 
+def programs_or_skip(release):
+    if not FULL and not given_programs(release):
+        raise unittest.SkipTest(f"needs a full run, or CANOPY_RELEASED_BIN_DIR_{release}")
+    programs = released_programs(release)
+    if not programs:
+        raise unittest.SkipTest(f"the git history lacks {release}")
+    return programs
+
+
 if __name__ == "__main__":
-    for wanted in sys.argv[1:] or RELEASES:
+    for wanted in sys.argv[1:]:
         print(f"{wanted}: {released_programs(wanted) or 'not in the git history'}", flush=True)

@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from harness.paths import BIN, SOURCE, temporary_folder
+from harness.paths import BIN, MANUAL, SOURCE, temporary_folder
 
 DEADLINE_S = 120
 LIBRARY = BIN.parent / "lib/libcanopy.so.1"
@@ -23,7 +23,7 @@ uninstrumented_only = unittest.skipIf(os.environ.get("CANOPY_SANITIZE"),
 
 
 def examples(page, language):
-    return re.findall(rf"```{language}\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
+    return re.findall(rf"```{language}\n(.*?)```", (MANUAL / page).read_text(), re.DOTALL)
 
 
 class EmbeddingCase(unittest.TestCase):

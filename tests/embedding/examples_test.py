@@ -5,12 +5,12 @@ import urllib.error
 import urllib.request
 
 from embedding_case import ENVIRONMENT, FROM_SOURCE, LIBRARY, SYSTEM_PYTHON, examples
-from harness.paths import BIN, SOURCE
+from harness.paths import BIN, MANUAL
 from harness.process import Process
 from harness.waiting import wait_until
 from python_case import STORAGE, TOKENS, WAIT, PythonCase
 
-EXAMPLES = SOURCE / "docs/examples"
+EXAMPLES = MANUAL / "docs/examples"
 
 
 class Examples(PythonCase):
@@ -88,7 +88,7 @@ class Examples(PythonCase):
 
     def test_the_c_worker_as_a_client_and_as_a_peer(self):
         self.run_program("cc", "-std=c99", "-Wall", "-Wextra", "-pedantic", "-Werror", "-I",
-                         SOURCE / "include", EXAMPLES / "c/worker.c", LIBRARY,
+                         MANUAL / "include", EXAMPLES / "c/worker.c", LIBRARY,
                          f"-Wl,-rpath,{LIBRARY.parent}", "-o", "worker")
         for mode in "client", "peer":
             daemon = self.start_daemon(mode)

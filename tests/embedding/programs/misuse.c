@@ -1,5 +1,5 @@
-/* Uses all of the C library, rightly and wrongly. c_library_test.py compiles it against the first
- * header and the present one, and runs it with and without AddressSanitizer. */
+/* Uses all of the C library, rightly and wrongly. c_library_test.py compiles it against the
+ * released header and the present one, and runs it with and without AddressSanitizer. */
 #define _POSIX_C_SOURCE 200809L
 #include <sys/wait.h>
 

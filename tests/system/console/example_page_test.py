@@ -10,7 +10,7 @@ import unittest
 
 from browser_case import BrowserCase
 from harness.full_run import full_only
-from harness.paths import SOURCE
+from harness.paths import MANUAL
 from harness.process import Process, free_port
 from support.waiting import DEADLINE_S, until
 from support.web_case import GATEWAY, TOKENS, Peer
@@ -24,7 +24,7 @@ class ExamplePage(BrowserCase):
     def setUpClass(cls):
         super().setUpClass()
         files = functools.partial(http.server.SimpleHTTPRequestHandler,
-                                  directory=SOURCE / "docs/examples/http")
+                                  directory=MANUAL / "docs/examples/http")
         site = cls.enterClassContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), files))
         threading.Thread(target=site.serve_forever, args=[0.05]).start()
         cls.addClassCleanup(site.shutdown)

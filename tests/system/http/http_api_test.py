@@ -8,7 +8,7 @@ import subprocess
 import sys
 import unittest
 
-from harness.paths import SOURCE
+from harness.paths import MANUAL
 from support.waiting import DEADLINE_S, until
 from support.web_case import MARKUP, TOKENS, WebCase
 
@@ -194,7 +194,7 @@ class HttpApi(WebCase):
                 if not shutil.which(program):
                     self.skipTest(f"{program} is not installed")
                 self.assertIn(f"hello from {name}", subprocess.check_output(
-                    [program, SOURCE / f"docs/examples/http/pubsub.{suffix}", self.a.url],
+                    [program, MANUAL / f"docs/examples/http/pubsub.{suffix}", self.a.url],
                     env=os.environ | {"API_TOKEN": TOKENS["admin"]}, text=True, timeout=DEADLINE_S))
 
 

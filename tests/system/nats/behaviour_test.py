@@ -5,7 +5,7 @@ import unittest
 
 from harness.clients.nats import Message, pub
 from harness.full_run import FULL, full_only
-from harness.paths import SOURCE
+from harness.paths import MANUAL
 from nats_case import ANONYMOUS, HERE, NO_RESPONDERS, NatsCase
 
 SUBSCRIPTIONS_MAX = 2000
@@ -22,8 +22,8 @@ class Behaviour:
         self.run_program(*self.node(HERE / "behaviour.mjs"), *(self.urls * 3)[:3])
 
     def test_the_examples_of_the_manual(self):
-        manual = (SOURCE / "docs/nats.md").read_text()
-        c, node = (SOURCE / "docs/examples/nats" / name for name in ("hello.c", "workers.mjs"))
+        manual = (MANUAL / "docs/nats.md").read_text()
+        c, node = (MANUAL / "docs/examples/nats" / name for name in ("hello.c", "workers.mjs"))
         self.assertIn(node.read_text(), manual)
         self.assertEqual(self.run_program(self.compile(c), self.urls[0]), "prices.eu: 42\n")
         self.assertEqual(self.run_program(*self.node(node), self.urls[-1]), "HELLO\n")

@@ -11,7 +11,7 @@ import unittest
 import urllib.request
 
 from harness.full_run import full_only
-from harness.paths import BIN, SOURCE, temporary_folder
+from harness.paths import BIN, MANUAL, SOURCE, temporary_folder
 
 packaged_only = unittest.skipUnless(
     "CANOPY_PRIVATE_FMT:BOOL=ON" in (BIN.parent / "CMakeCache.txt").read_text(),
@@ -66,13 +66,26 @@ class InstallTest(unittest.TestCase):
         self.configure(self.prefix / "share/canopy/examples")
         self.check_examples(self.build)
 
+    @unittest.skipIf(MANUAL == SOURCE, "the build compiles the programs of the current manual")
+    def test_the_cpp_programs_of_a_released_manual(self):
+        project = shutil.copytree(MANUAL / "docs/examples/embedding", self.folder / "examples")
+        guide = (MANUAL / "docs/embedding.md").read_text()
+        (project / "guide.cpp").write_text(re.search(r"```cpp\n(.*?)```", guide, re.DOTALL)[1])
+        with (project / "CMakeLists.txt").open("a") as file:
+            file.write("add_executable(guide guide.cpp)\n"
+                       "target_link_libraries(guide PRIVATE canopy::canopy)\n")
+        self.configure(project)
+        self.check_examples(self.build)
+        self.assertIn("ACME 12.50\n", run(self.build / "guide"))
+        self.assertIn("hello, world\n", run(self.build / "coroutines"))
+
     def test_projects_that_ask_for_an_earlier_version_find_this_one(self):
         (self.folder / "CMakeLists.txt").write_text(
             PROJECT + "find_package(canopy ${WANTED} REQUIRED COMPONENTS node)\n"
             'message(STATUS "found canopy ${canopy_VERSION}")\n')
         version = run(BIN / "canopy", "--version").split()[-1]
         for wanted in ("0.1", "0.1.0", "0.1.1", "0.2", "0.2.0", "0.3", "0.3.0", "0.4", "0.5",
-                       version):
+                       "0.6", version):
             self.assertIn(f"found canopy {version}\n",
                           self.configure(self.folder, f"-DWANTED={wanted}"))
         with self.assertRaisesRegex(AssertionError, r"compatible\s+with\s+requested\s+version"):

@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness.paths import BIN, SOURCE
+from harness.paths import BIN, MANUAL, SOURCE
 from harness.process import free_port
 from harness.reference.markdown import anchor
 from terminal import DEADLINE_S, Terminal
@@ -49,7 +49,7 @@ class Manual(unittest.TestCase):
         self.assertNotRegex(before_a_daemon, r"\bcanopy (?!ca |token)", "start a daemon first")
 
     def follow(self, page):
-        text = (SOURCE / page).read_text(encoding="utf-8")
+        text = (MANUAL / page).read_text(encoding="utf-8")
         addresses = {shown: f"127.0.0.1:{free_port()}" for shown in set(ADDRESS.findall(text))}
         steps = list(console_steps(ADDRESS.sub(lambda match: addresses[match[0]], text)))
         self.assertTrue(steps)
@@ -60,7 +60,7 @@ class Manual(unittest.TestCase):
         # Keep the default socket and port apart from any daemon that already runs.
         environment.update(PATH=f"{BIN.resolve()}:{os.environ['PATH']}",
                            XDG_RUNTIME_DIR=directory, TMPDIR=directory, CANOPY_LISTEN="127.0.0.1:0")
-        os.symlink(SOURCE / "docs", f"{directory}/docs")
+        os.symlink(MANUAL / "docs", f"{directory}/docs")
         # The test of the release archive runs the shell in another Debian system.
         before = shlex.split(os.environ.get("CANOPY_TEST_BEFORE_SHELL", ""))
         with contextlib.closing(Terminal(directory, environment, before)) as terminal:
@@ -128,7 +128,7 @@ class Manual(unittest.TestCase):
                         self.assertIn(heading, anchors(target))
 
 
-for guide in SOURCE.glob("docs/*.md"):
+for guide in MANUAL.glob("docs/*.md"):
     if "```console\n" in guide.read_text(encoding="utf-8"):
         setattr(Manual, "test_guide_" + guide.stem.replace("-", "_"),
                 functools.partialmethod(Manual.follow, guide))
