@@ -57,7 +57,7 @@ class Console(BrowserCase):
         self.visit(peer, "clients")
         self.see(peer.nats_url())
         with contextlib.closing(RawNats(peer.nats_url())) as client:
-            self.assertEqual(client.connect(auth_token=TOKENS["inspect"], name=MARKUP), [])
+            self.assertEqual(client.connect(auth_token=TOKENS["work"], name=MARKUP), [])
             self.see(MARKUP, "#clients table")
             client.flush("SUB orders.> 1", "SUB <b>x</b> workers 2", "SUB a@b 3")
             until(lambda: self.select("#clients a") == ["<b>x</b>", "a@b@", "orders.>"],

@@ -388,9 +388,9 @@ class Lists(RightsCase):
 
     def test_a_token_file_with_subscribe_or_read_is_refused_with_the_replacement(self):
         file = self.folder / "outdated"
-        for right, replacement in (("subscribe:orders.>", "use watch"), ("inspect", "use inspect")):
+        for right, replacement in (("subscribe:orders.>", "use watch"), ("read", "use inspect")):
             file.write_text(f"{token('admin')} admin\n{token('other')} publish,{right}\n")
-            result = self.check_config("--http", "127.0.0.1:0", "--http-token-file", file, status=2)
+            result = self.check_config("--http", "127.0.0.1:0", "--http-token-file", file, status=1)
             self.assertRegex(result.stderr, f"line 2: .*{replacement}")
 
 
