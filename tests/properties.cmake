@@ -3,10 +3,6 @@
 
 # These measure times or keep the whole machine busy.
 canopy_test_properties(RUN_SERIAL ON FILES
-  compat/mixed_gateways_test.py
-  compat/mixed_interest_test.py
-  compat/mixed_ring_test.py
-  compat/mixed_stream_test.py
   compat/package_upgrade_test.py
   system/cluster/chaos_test.py
   system/cluster/everyday_test.py
@@ -16,19 +12,13 @@ canopy_test_properties(RUN_SERIAL ON FILES
   system/packaging/release_test.py
   system/scale/canopy_bench_test.py)
 
-# These may have to build the releases first.
+# These may have to build a release first.
 canopy_test_properties(TIMEOUT 2400 FILES
-  compat/mixed_client_test.py
-  compat/mixed_files_test.py
-  compat/mixed_gateways_test.py
-  compat/mixed_interest_test.py
-  compat/mixed_ring_test.py
-  compat/mixed_stream_test.py
+  compat/cluster_upgrade_test.py
   compat/package_upgrade_test.py
-  compat/released_daemon_client_test.py
-  compat/released_daemon_command_test.py
-  compat/replaced_hosts_test.py
-  compat/rolling_restart_test.py)
+  compat/version_refusal_test.py)
+# It repeats the tests of all examples, and compiles those in C++.
+canopy_test_properties(TIMEOUT 2400 FILES compat/released_manual_test.py)
 
 # These may have to make Debian roots first.
 canopy_test_properties(TIMEOUT 2400 FILES

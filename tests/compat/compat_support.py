@@ -1,8 +1,9 @@
 """Daemons and commands of any version, for the compatibility tests."""
 
 import json
-import re
 import subprocess
+import sys
+import unittest
 from contextlib import closing, contextmanager
 
 from harness.cluster.ring import Ring
@@ -17,13 +18,14 @@ THIRD_RELEASE = "ae117b8c"
 FOURTH_RELEASE = "97d2126f"
 FIFTH_RELEASE = "6ba68a43"
 SIXTH_RELEASE = "d748670f"
+SEVENTH_RELEASE = "89312439"
 RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE,
-            SIXTH_RELEASE)
+            SIXTH_RELEASE, SEVENTH_RELEASE)
 FIXTURES = SOURCE / "tests/data/compat"
 CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
-NATS = ["--nats", "127.0.0.1:0", "--nats-allow-anonymous"]
 TIMEOUT_S = 120
+SKIPPED = 77
 
 
 def is_at_least(release, oldest):
@@ -36,6 +38,17 @@ def skip_between_releases(test):
     cases = next(each for each in type(test).__mro__ if name in vars(each))
     if not FULL and test.release not in (cases.oldest, RELEASES[-1]):
         test.skipTest("needs a full run")
+
+
+def main():
+    """Exits with the status for a skipped test file if every class was skipped."""
+    result = unittest.main(exit=False).result
+    if not result.wasSuccessful():
+        sys.exit(1)
+    if not result.testsRun:
+        for reason in sorted({reason for _, reason in result.skipped}):
+            print(f"skipped: {reason}")
+        sys.exit(SKIPPED)
 
 
 def run(*command, stdin="", status=0):
@@ -83,11 +96,6 @@ def start_peer(ring, programs, name, arguments, before=()):
     return Client(programs, daemon)
 
 
-def flags_in(help_text):
-    declarations = re.findall(r"^  (-[-\w,]+)", help_text, re.MULTILINE)
-    return sorted({flag for names in declarations for flag in names.split(",") if flag})
-
-
 def leaves(value, path=""):
     """Flattens JSON to {path: scalar}. A list also contributes its length."""
     if isinstance(value, list):
@@ -103,10 +111,6 @@ def differences(released, current):
     now = leaves(current)
     return [f"{path}: was {value!r}, is {now.get(path, 'missing')!r}"
             for path, value in leaves(released).items() if now.get(path, "missing") != value]
-
-
-def field_types(value):
-    return {path: type(scalar).__name__ for path, scalar in leaves(value).items()}
 
 
 def load_fixture(*path):

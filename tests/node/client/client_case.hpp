@@ -1,4 +1,4 @@
-// Real daemons, and nodes that are their clients. CANOPY_TEST_DAEMON selects a released daemon.
+// Real daemons, and nodes that are their clients.
 #pragma once
 
 #include <csignal>
@@ -56,7 +56,6 @@ class Result {
   }()
 
 inline GroupName group(const std::string& name) { return {name, ""}; }
-inline bool has_released_daemon() { return std::getenv("CANOPY_TEST_DAEMON") != nullptr; }
 
 inline Texts numbers(int first, int end) {
   Texts texts;
@@ -100,7 +99,7 @@ class ClientTest : public testing::Test {
   static constexpr const char* publish_token = "the-token-for-publishing";
 
   ClientTest() {
-    std::ofstream(path("tokens")) << admin_token << " read,publish,admin\n"
+    std::ofstream(path("tokens")) << admin_token << " admin\n"
                                   << publish_token << " publish:g,publish:a.b\n";
     ::chmod(path("tokens").c_str(), 0600);
     add_daemon({"--gateway", "127.0.0.1:0", "--data", path("data")});
