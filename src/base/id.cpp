@@ -1,5 +1,7 @@
 #include "base/id.hpp"
 
+#include <algorithm>
+
 #include <boost/endian/conversion.hpp>
 
 #include "base/sha1.hpp"
@@ -16,13 +18,11 @@ Id Id::from_bytes(std::span<const std::uint8_t, byte_count> bytes) noexcept {
 
 std::optional<Id> Id::from_hex(std::string_view hex) noexcept {
   if (hex.empty() || hex.size() > bits / 4) return std::nullopt;
-  Id id;
-  for (std::size_t i = 0; i < hex.size(); ++i) {
-    const auto value = hex_value(hex[i]);
-    if (!value) return std::nullopt;
-    id.words_[i / 8] |= *value << (28 - 4 * (i % 8));
-  }
-  return id;
+  const auto decoded = canopy::from_hex(std::string(hex).append(bits / 4 - hex.size(), '0'));
+  if (!decoded) return std::nullopt;
+  Bytes bytes;
+  std::ranges::copy(*decoded, bytes.begin());
+  return from_bytes(bytes);
 }
 
 Id Id::hash_of(std::string_view text, unsigned length) {
@@ -38,9 +38,9 @@ Id::Bytes Id::to_bytes() const noexcept {
 
 std::string Id::to_hex(unsigned length) const {
   CANOPY_ASSERT(length % 4 == 0 && length <= bits);
-  std::string hex;
-  hex.reserve(length / 4);
-  for (unsigned i = 0; i < length / 4; ++i) hex.push_back("0123456789abcdef"[digit(i, 4)]);
+  const Bytes bytes = to_bytes();
+  std::string hex = canopy::to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+  hex.resize(length / 4);
   return hex;
 }
 

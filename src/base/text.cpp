@@ -2,28 +2,12 @@
 
 #include <cstdint>
 
+#include <boost/algorithm/hex.hpp>
+#include <boost/locale/utf.hpp>
+
 namespace canopy {
 
 namespace {
-
-// A lead byte's sequence: bytes to follow, and the range of the first of them,
-// which excludes overlong forms, surrogates and what lies beyond U+10FFFF.
-struct Sequence {
-  unsigned following;
-  std::uint8_t low = 0x80;
-  std::uint8_t high = 0xbf;
-};
-
-std::optional<Sequence> sequence_of(std::uint8_t lead) noexcept {
-  if (lead >= 0xc2 && lead <= 0xdf) return Sequence{1};
-  if (lead == 0xe0) return Sequence{2, 0xa0, 0xbf};
-  if (lead == 0xed) return Sequence{2, 0x80, 0x9f};
-  if (lead >= 0xe1 && lead <= 0xef) return Sequence{2};
-  if (lead == 0xf0) return Sequence{3, 0x90, 0xbf};
-  if (lead >= 0xf1 && lead <= 0xf3) return Sequence{3};
-  if (lead == 0xf4) return Sequence{3, 0x80, 0x8f};
-  return std::nullopt;
-}
 
 std::uint8_t byte_at(std::string_view text, std::size_t index) noexcept {
   return static_cast<std::uint8_t>(text[index]);
@@ -32,17 +16,11 @@ std::uint8_t byte_at(std::string_view text, std::size_t index) noexcept {
 }  // namespace
 
 std::size_t utf8_size(std::string_view text) noexcept {
-  if (text.empty()) return 0;
-  const std::uint8_t lead = byte_at(text, 0);
-  if (lead < 0x80) return 1;
-  const auto sequence = sequence_of(lead);
-  if (!sequence || text.size() <= sequence->following) return 0;
-  const std::uint8_t second = byte_at(text, 1);
-  if (second < sequence->low || second > sequence->high) return 0;
-  for (unsigned k = 2; k <= sequence->following; ++k) {
-    if ((byte_at(text, k) & 0xc0) != 0x80) return 0;
-  }
-  return 1 + sequence->following;
+  namespace utf = boost::locale::utf;
+  auto end = text.begin();
+  const utf::code_point point = utf::utf_traits<char>::decode(end, text.end());
+  if (point == utf::illegal || point == utf::incomplete) return 0;
+  return static_cast<std::size_t>(end - text.begin());
 }
 
 bool is_utf8(std::string_view text) noexcept {
@@ -74,23 +52,18 @@ bool is_valid_name(std::string_view name) noexcept {
   return !name.empty() && name.size() <= max_name_size && is_printable(name);
 }
 
-std::optional<unsigned> hex_value(char digit) noexcept {
-  if (digit >= '0' && digit <= '9') return static_cast<unsigned>(digit - '0');
-  if (digit >= 'a' && digit <= 'f') return static_cast<unsigned>(digit - 'a' + 10);
-  if (digit >= 'A' && digit <= 'F') return static_cast<unsigned>(digit - 'A' + 10);
-  return std::nullopt;
+std::string to_hex(std::string_view bytes) {
+  std::string hex(2 * bytes.size(), '\0');
+  boost::algorithm::hex_lower(bytes, hex.data());
+  return hex;
 }
 
-std::string to_hex(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string hex(2 * bytes.size(), '\0');
-  char* out = hex.data();
-  for (const char c : bytes) {
-    const auto byte = static_cast<std::uint8_t>(c);
-    *out++ = digits[byte >> 4];
-    *out++ = digits[byte & 0x0f];
+std::optional<std::string> from_hex(const std::string& hex) {
+  try {
+    return boost::algorithm::unhex(hex);
+  } catch (const boost::algorithm::hex_decode_error&) {
+    return std::nullopt;
   }
-  return hex;
 }
 
 }  // namespace canopy

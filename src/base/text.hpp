@@ -26,10 +26,9 @@ bool is_printable(std::string_view text) noexcept;
 // 1 to 255 bytes of printable text.
 bool is_valid_name(std::string_view name) noexcept;
 
-// The value of a hexadecimal digit of either case.
-std::optional<unsigned> hex_value(char digit) noexcept;
-
 // Two lower-case digits a byte.
 std::string to_hex(std::string_view bytes);
+// The reverse, for digits of either case.
+std::optional<std::string> from_hex(const std::string& hex);
 
 }  // namespace canopy

@@ -1,8 +1,11 @@
 #include "io/http/percent.hpp"
 
+#include <charconv>
+#include <cstdint>
+#include <iterator>
 #include <optional>
 
-#include "base/text.hpp"
+#include <fmt/format.h>
 
 namespace canopy::gateway {
 
@@ -16,10 +19,10 @@ bool is_unreserved(char c) {
 // The byte of a %XX at the front.
 std::optional<char> escape_at(std::string_view text) {
   if (text.size() < 3) return std::nullopt;
-  const auto high = hex_value(text[1]);
-  const auto low = hex_value(text[2]);
-  if (!high || !low) return std::nullopt;
-  return static_cast<char>(*high * 16 + *low);
+  std::uint8_t byte = 0;
+  const char* const end = text.data() + 3;
+  if (std::from_chars(text.data() + 1, end, byte, 16).ptr != end) return std::nullopt;
+  return static_cast<char>(byte);
 }
 
 }  // namespace
@@ -38,16 +41,11 @@ void percent_decode(std::string_view text, bool plus_is_space, std::string& out)
 }
 
 void percent_encode(std::string_view text, bool keep_slash, std::string& out) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   for (const char c : text) {
-    if (is_unreserved(c) || (c == '/' && keep_slash)) {
+    if (is_unreserved(c) || (c == '/' && keep_slash))
       out += c;
-    } else {
-      const auto byte = static_cast<unsigned char>(c);
-      out += '%';
-      out += digits[byte >> 4];
-      out += digits[byte & 15];
-    }
+    else
+      fmt::format_to(std::back_inserter(out), "%{:02X}", static_cast<unsigned char>(c));
   }
 }
 

@@ -26,13 +26,9 @@ constexpr std::size_t token_bytes_max = 1024;
 
 std::optional<TokenId> token_id_from(std::string_view hex) {
   TokenId id{};
-  if (hex.size() != 2 * id.size()) return std::nullopt;
-  for (std::size_t i = 0; i < id.size(); ++i) {
-    const auto high = hex_value(hex[2 * i]);
-    const auto low = hex_value(hex[2 * i + 1]);
-    if (!high || !low) return std::nullopt;
-    id[i] = static_cast<std::uint8_t>(*high << 4 | *low);
-  }
+  const auto bytes = from_hex(std::string(hex));
+  if (!bytes || bytes->size() != id.size()) return std::nullopt;
+  std::ranges::copy(*bytes, id.begin());
   return id;
 }
 

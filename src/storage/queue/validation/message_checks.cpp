@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include <boost/json/parse.hpp>
+#include <boost/locale/utf.hpp>
 #include <fmt/format.h>
 
 #include "base/text.hpp"
@@ -25,13 +26,8 @@ Error invalid(std::string message) {
 }
 
 std::uint32_t code_point(std::string_view character) {
-  const auto first = static_cast<std::uint8_t>(character[0]);
-  if (character.size() == 1) return first;
-  std::uint32_t value = first & (0xffU >> (character.size() + 1));
-  for (const char byte : character.substr(1)) {
-    value = value << 6 | (static_cast<std::uint8_t>(byte) & 0x3fU);
-  }
-  return value;
+  auto start = character.begin();
+  return boost::locale::utf::utf_traits<char>::decode_valid(start);
 }
 
 // The characters of XML 1.0, which every message has to be able to travel in.
