@@ -6,7 +6,6 @@
 #include <boost/json/stream_parser.hpp>
 #include <fmt/format.h>
 
-#include "base/text.hpp"
 #include "base/text_reader.hpp"
 
 namespace canopy {
@@ -16,7 +15,6 @@ std::string_view json_syntax_hint(std::string_view before, std::string_view rest
   if (rest.starts_with('/') || rest.starts_with('#')) return " (JSON has no comments)";
   if (rest.starts_with('\'') || rest.starts_with("\u201c")) return " (use plain double quotes)";
   if (rest.starts_with("\u00a0")) return " (this is a no-break space)";
-  if (!rest.empty() && utf8_size(rest) == 0) return " (the text is not UTF-8)";
   const bool closes = rest.starts_with(']') || rest.starts_with('}');
   if (closes && trim_blanks(before).ends_with(',')) return " (remove the trailing comma)";
   return {};
@@ -26,7 +24,7 @@ std::string_view json_syntax_hint(std::string_view before, std::string_view rest
 
 std::string describe_json_error(std::string_view text, std::size_t offset,
                                 const boost::system::error_code& error, std::size_t depth_max) {
-  if (const auto problem = encoding_problem(text); !problem.empty()) return std::string(problem);
+  if (std::string problem = encoding_problem(text); !problem.empty()) return problem;
   const std::string position = describe_position(text, offset);
   if (error == boost::json::error::too_deep)
     return fmt::format("{}: too deep (the limit is {} levels)", position, depth_max);
@@ -42,8 +40,8 @@ boost::json::value parse_json_text(std::string_view text) {
   const std::size_t offset = parser.write(text.data(), text.size(), error);
   if (!error) parser.finish(error);
   if (!error) return parser.release();
-  const std::string cause = describe_json_error(text, offset, error, options.max_depth);
-  throw std::runtime_error(encoding_problem(text).empty() ? "not JSON: " + cause : cause);
+  throw std::runtime_error("not JSON: " +
+                           describe_json_error(text, offset, error, options.max_depth));
 }
 
 }  // namespace canopy

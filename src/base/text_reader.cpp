@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "base/text.hpp"
+
 namespace canopy {
 
 std::string_view trim_blanks(std::string_view text) noexcept {
@@ -20,29 +22,12 @@ std::string_view trim_blanks(std::string_view text) noexcept {
   return text;
 }
 
-bool looks_like_utf16(std::string_view text) noexcept {
-  if (text.size() < 4) return false;
-  return (text.starts_with("\xff\xfe") && text[3] == '\0') ||
-         (text.starts_with("\xfe\xff") && text[2] == '\0');
-}
-
-std::string_view encoding_problem(std::string_view text) noexcept {
-  using namespace std::string_view_literals;
-  // Whether the first characters are ASCII in code units of `width` bytes, in either byte order.
-  const auto is_wide = [text](std::size_t width) {
-    const std::string_view start = text.substr(0, 4 * width);
-    const auto has_ascii_at = [&](std::size_t place) {
-      for (std::size_t i = 0; i < start.size(); ++i)
-        if ((start[i] != '\0') != (i % width == place)) return false;
-      return true;
-    };
-    return start.size() >= 2 * width && (has_ascii_at(0) || has_ascii_at(width - 1));
-  };
-  if (text.starts_with("\xff\xfe\0\0"sv) || text.starts_with("\0\0\xfe\xff"sv) || is_wide(4))
-    return "the text is UTF-32: save it as UTF-8";
-  if (looks_like_utf16(text) || is_wide(2)) return utf16_problem;
-  if (text.starts_with("\x1f\x8b\x08")) return "the text is compressed with gzip: decompress it";
-  return {};
+std::string encoding_problem(std::string_view text) {
+  std::string_view rest = text;
+  while (const std::size_t size = rest.starts_with('\0') ? 0 : utf8_size(rest))
+    rest.remove_prefix(size);
+  if (rest.empty()) return {};
+  return describe_position(text, text.size() - rest.size()) + ": not UTF-8 text";
 }
 
 std::string describe_position(std::string_view text, std::size_t offset) {

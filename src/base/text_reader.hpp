@@ -26,14 +26,9 @@ constexpr std::string_view without_carriage_return(std::string_view line) noexce
 // spaces, and byte order marks.
 std::string_view trim_blanks(std::string_view text) noexcept;
 
-// Whether the text starts with a UTF-16 byte order mark that an ASCII character follows.
-bool looks_like_utf16(std::string_view text) noexcept;
-
-inline constexpr std::string_view utf16_problem = "the text is UTF-16: save it as UTF-8";
-
-// Says why a file or request is not UTF-8 text, if its first bytes show it: UTF-16 or UTF-32, with
-// or without a byte order mark, or gzip. Otherwise the result is empty.
-std::string_view encoding_problem(std::string_view text) noexcept;
+// Names the first byte that is NUL or not UTF-8, as in "line 3, column 7: not UTF-8 text". The
+// result is empty if there is none.
+std::string encoding_problem(std::string_view text);
 
 // Returns "line 3, column 7" for a byte offset. Both count from 1; columns count characters.
 std::string describe_position(std::string_view text, std::size_t offset);

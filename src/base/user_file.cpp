@@ -43,7 +43,7 @@ std::string read_text_file(const std::string& path, std::size_t bytes_max, FileK
 
 std::string text_of_file(std::string_view bytes) {
   if (const auto problem = encoding_problem(bytes); !problem.empty())
-    throw std::runtime_error(std::string(problem));
+    throw std::runtime_error(problem + ": save the file as UTF-8");
   return std::string(without_byte_order_mark(bytes));
 }
 

@@ -58,10 +58,9 @@ std::string read_gateway_secret(const StorageOptions& storage) {
   constexpr std::size_t secret_bytes_max = 4096;
   if (storage.secret_file.empty()) return {};
   try {
-    // White space is ignored, so that copies saved by different editors agree.
+    // The secret may be binary. White space is ignored, so that copies saved by different editors
+    // agree.
     std::string secret = net::read_piped_file(storage.secret_file, secret_bytes_max);
-    // Any other bytes make a valid secret.
-    if (looks_like_utf16(secret)) throw std::runtime_error(std::string(utf16_problem));
     secret = std::string(trim_blanks(secret));
     std::erase_if(secret, [](unsigned char c) { return std::isspace(c) != 0; });
     if (secret.size() < secret_bytes_min)

@@ -11,12 +11,12 @@ namespace canopy::net {
 
 std::string read_pem_text(const std::string& path, FileKind kind) {
   constexpr std::size_t bytes_max = std::size_t{16} << 20;
-  std::string text = text_of_file(kind == FileKind::any ? read_piped_file(path, bytes_max)
-                                                        : read_file(path, bytes_max));
-  if (text.find("-----BEGIN") != std::string::npos) return text;
-  if (trim_blanks(text).empty()) throw std::runtime_error("it is empty");
-  if (text.starts_with('\x30') && text.find('\x02') != std::string::npos)
+  const std::string bytes =
+      kind == FileKind::any ? read_piped_file(path, bytes_max) : read_file(path, bytes_max);
+  if (bytes.find("-----BEGIN") != std::string::npos) return text_of_file(bytes);
+  if (bytes.starts_with('\x30') && bytes.find('\x02') != std::string::npos)
     throw std::runtime_error("it is DER or PKCS #12: convert it to PEM format with openssl");
+  if (trim_blanks(text_of_file(bytes)).empty()) throw std::runtime_error("it is empty");
   throw std::runtime_error("it has no -----BEGIN line, so it is not in PEM format");
 }
 

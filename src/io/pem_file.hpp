@@ -9,7 +9,7 @@
 
 namespace canopy::net {
 
-// Blocks. Refuses what is plainly not PEM, such as UTF-16, DER or an empty file.
+// Blocks. Refuses what is plainly not PEM, such as DER, an empty file, or text that is not UTF-8.
 std::string read_pem_text(const std::string& path, FileKind kind = FileKind::regular);
 
 // OpenSSL silently skips a block with a damaged first line, which would lose a CA or a

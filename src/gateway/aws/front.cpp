@@ -155,7 +155,7 @@ Front::Taken Front::take_query(Incoming& in) {
   const auto* node = parameters.root().child("Action");
   if (!node || !node->value) {
     if (is_for_others(request)) return fail(Protocol::query, other_service());
-    const std::string_view problem = encoding_problem(request.body);
+    const std::string problem = encoding_problem(request.body);
     if (problem.empty()) return fail(Protocol::query, unknown_operation());
     return fail(protocol, failure(queue::ErrorCode::invalid_parameter_value,
                                   fmt::format("The request cannot be read: {}.", problem)));

@@ -175,7 +175,8 @@ TokenText checked(std::string_view text, const std::string& where) {
   const std::string verbatim(text.substr(0, text.find_last_not_of(blanks) + 1));
   const std::string token(trim_blanks(verbatim));
   if (token.find_first_of("\r\n") != std::string::npos) {
-    if (looks_like_utf16(token)) return {{}, fmt::format("{}: {}", where, utf16_problem)};
+    if (const std::string problem = encoding_problem(token); !problem.empty())
+      return {{}, fmt::format("{}: {}", where, problem)};
     return {{}, fmt::format("{} holds more than one line: a token must be a single line", where)};
   }
   if (token.size() >= token_size_min) return {token, {}, verbatim};

@@ -43,7 +43,7 @@ class Configuration(unittest.TestCase):
         self.assertEqual(list(self.folder.iterdir()), [self.file])
         self.file.write_text("leaf-set = 8\n", encoding="utf-16")
         self.check(status=2, CANOPY_CONFIG="file")
-        self.assertRegex(self.errors, "CANOPY_CONFIG.*UTF-16")
+        self.assertRegex(self.errors, "CANOPY_CONFIG.*line 1, column 1: not UTF-8 text")
 
     def test_an_existing_directory_named_tilde_stays_in_use(self):
         (self.folder / "~/canopy").mkdir(parents=True)

@@ -189,7 +189,7 @@ class Requests(InputCase):
                                       f"file://{path}"), f"{path}: .*line 2, column 1")
 
     def test_text_that_is_not_utf8(self):
-        self.assertIn("Message: line 2, column 2: the text is not UTF-8",
+        self.assertIn("Message: line 2, column 2: not UTF-8 text",
                       self.refusal("topic", "publish", "t", "-", data=b"a\nb\xff"))
         self.assertIn("the attribute a is no array", self.refusal(
             "topic", "publish", "missing", "x", "--attribute", 'a:String.Array=["a",]'))
@@ -225,7 +225,7 @@ class Requests(InputCase):
                "column 2014: 'messages' must have at most 1000 elements")
         refuse('{"messages":[{' + '"a":0,' * 1_000_000 + "!", "at most 250000 values")
         refuse("[" * 100, "column 33: too deep (the limit is 32 levels)")
-        refuse(b"\x1f\x8b\x08\x00", "gzip")
+        refuse(b"\x1f\x8b\x08\x00", "not UTF-8 text")
         headers = [{"key": f"k{number}", "value": ""} for number in range(64)]
         self.peer.ok("/v1/groups/g/batch?allow_empty=true",
                      {"messages": [{"payload": "", "id": "i", "headers": headers}] * 1000})
@@ -236,8 +236,8 @@ class Requests(InputCase):
                 (b'{"AttributeNames":[' + b"0," * 1_000_000, "ReceiveMessage", "60000 values"),
                 (b'{"a": 1,\n}', "ListQueues", "line 2, column 1"),
                 (b"[" * 9, "ListQueues", "the limit is 8 levels"),
-                ("{}".encode("utf-16"), "ListQueues", "UTF-16"),
-                ("Action=ListQueues".encode("utf-16"), None, "UTF-16"),
+                ("{}".encode("utf-16"), "ListQueues", "not UTF-8 text"),
+                ("Action=ListQueues".encode("utf-16"), None, "not UTF-8 text"),
                 (BOM + b"{}", "ListQueues", "/declared"),
                 (BOM + b"Action=ListQueues", None, "/declared")):
             self.assertIn(text, self.post_to_gateway(body, action))

@@ -209,7 +209,7 @@ class Rights(RemoteCase):
             self.ok(self.url, ["--server-token-file", path, "status"], "publish")
         for data, problem in ((b"", "is empty"), (b"a-token read\n", "expected one token"),
                               (b"a\nHost: b", "expected one token"), (b"x" * 5000, "4096"),
-                              ("token".encode("utf-16"), "UTF-16")):
+                              ("token".encode("utf-16"), "not UTF-8 text")):
             path.write_bytes(data)
             self.refused(self.url, ["--server-token-file", path, "status"], problem, status=2)
 

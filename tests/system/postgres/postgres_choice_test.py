@@ -220,7 +220,7 @@ class OneServer(ServersCase):
         self.assertIn(f"{file} is ignored, because others have access", self.refusal(*arguments))
         file.chmod(0o600)
         self.assertIn(f"{file} has no line for", self.refusal(*arguments))
-        for encoding, cause in (("utf-16", "UTF-16"), ("utf-8-sig", "byte order mark")):
+        for encoding, cause in (("utf-16", "not UTF-8 text"), ("utf-8-sig", "byte order mark")):
             file.write_text("*:*:*:reader:secret\n", encoding)
             self.assertIn(cause, self.refusal(*arguments))
         file.write_text("*:*:*:reader:secret\n")

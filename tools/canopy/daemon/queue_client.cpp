@@ -86,13 +86,8 @@ void require_utf8_strings(std::string_view name, const json::value& value) {
       require_utf8_strings(member.key(), member.value());
     }
   const json::string* text = value.if_string();
-  if (text == nullptr || is_utf8(*text)) return;
-  std::string_view rest = *text;
-  while (const std::size_t size = utf8_size(rest)) rest.remove_prefix(size);
-  const std::string_view problem = encoding_problem(*text);
-  throw Failure(fmt::format("{}: {}: {}", name,
-                            describe_position(*text, text->size() - rest.size()),
-                            problem.empty() ? "the text is not UTF-8" : problem));
+  if (text != nullptr && !is_utf8(*text))
+    throw Failure(fmt::format("{}: {}", name, encoding_problem(*text)));
 }
 
 }  // namespace

@@ -114,7 +114,6 @@ bool LineReader::hand_over_lines() {
     }
     std::string_view line = without_carriage_return({buffer_.data() + begin_, end - begin_});
     if (number_ == 1) {
-      if (looks_like_utf16(buffer_)) throw Failure(fmt::format("line 1: {}", utf16_problem));
       line = without_byte_order_mark(line);
       if (without_byte_order_mark(buffer_).empty()) {  // an empty file with a byte order mark
         begin_ = end;

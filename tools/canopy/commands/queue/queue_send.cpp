@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
-#include "base/text_reader.hpp"
 #include "canopy/commands/queue/queue_commands.hpp"
 #include "canopy/input/input.hpp"
 #include "canopy/output/line_tally.hpp"
@@ -102,7 +101,6 @@ void print_sent(const QueueClient& queues, bool as_json, const json::object& sen
 
 int send_one(QueueClient& queues, const QueueSend& command) {
   const std::string body = command.text == "-" ? read_input(body_limit(queues)) : command.text;
-  if (looks_like_utf16(body)) throw Failure(std::string(utf16_problem));
   if (body.empty())
     throw Failure("standard input is empty: a message needs at least one character");
   if (!is_utf8(body)) throw no_text("the message");
