@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
 #include "base/crypto.hpp"
 #include "base/number.hpp"
@@ -262,14 +262,7 @@ std::optional<std::int64_t> parse_timestamp(std::string_view text) noexcept {
 }
 
 std::string format_timestamp(std::int64_t seconds) {
-  using namespace std::chrono;
-  const sys_seconds time{std::chrono::seconds(seconds)};
-  const auto midnight = floor<days>(time);
-  const year_month_day day(midnight);
-  const hh_mm_ss clock(time - midnight);
-  return fmt::format("{:04}{:02}{:02}T{:02}{:02}{:02}Z", static_cast<int>(day.year()),
-                     static_cast<unsigned>(day.month()), static_cast<unsigned>(day.day()),
-                     clock.hours().count(), clock.minutes().count(), clock.seconds().count());
+  return fmt::format("{:%Y%m%dT%H%M%S}Z", fmt::gmtime(std::time_t{seconds}));
 }
 
 std::optional<std::string> canonical_request(const Request& request, const Signature& signature) {

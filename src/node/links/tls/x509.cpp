@@ -6,6 +6,7 @@
 #include <ctime>
 #include <stdexcept>
 
+#include <fmt/chrono.h>
 #include <fmt/core.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -178,10 +179,7 @@ WallTime expiry_of(const X509& certificate) {
 
 std::string format_utc(WallTime time) {
   const std::time_t seconds = time.time_since_epoch() / std::chrono::seconds(1);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &parts)};
+  return fmt::format("{:%FT%T}Z", fmt::gmtime(seconds));
 }
 
 }  // namespace canopy::net
