@@ -1,7 +1,6 @@
 #include "common/cli.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdint>
 #include <iostream>
 #include <utility>
@@ -10,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/number.hpp"
+#include "base/options/option_value.hpp"
 #include "base/words.hpp"
 #include "common/escaped.hpp"
 #include "common/parse_error.hpp"
@@ -56,19 +56,14 @@ std::string misplaced(const std::string& given, const CLI::App& innermost) {
   return {};
 }
 
-// Leaves a text that is not a number with letters behind it to the option's checks.
+// Leaves a number without a unit to the option's checks.
 std::string convert_time(const std::string& text, std::chrono::seconds unit) {
-  static const std::map<std::string, double> microseconds{
-      {"us", 1}, {"ms", 1e3}, {"s", 1e6}, {"min", 60e6}, {"h", 3'600e6}, {"d", 86'400e6}};
-  const std::size_t digits = text.find_last_of("0123456789") + 1;
-  const auto number = read_decimal<double>(std::string_view(text).substr(0, digits));
-  if (!number || digits == text.size() || text.substr(digits) == ".") return text;
-  const auto size = microseconds.find(text.substr(digits));
-  if (size == microseconds.end())
+  if (read_decimal<double>(text)) return text;
+  const std::optional<Duration> time = parse_duration(text);
+  if (!time)
     throw CLI::ValidationError("'" + text +
                                "' is not a valid time: the units are us, ms, s, min, h and d");
-  const double unit_us = 1e6 * static_cast<double>(unit.count());
-  return fmt::format("{}", std::round(*number * size->second) / unit_us);
+  return fmt::format("{}", std::chrono::duration<double, Duration::period>(*time) / unit);
 }
 
 // Is thrown by the command `help`.

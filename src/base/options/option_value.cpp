@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <limits>
+#include <utility>
+
+#include "base/number.hpp"
 
 namespace canopy {
 
@@ -16,24 +20,14 @@ struct Unit {
 // Ascending, so that the largest unit that divides a value comes last.
 constexpr std::array<Unit, 5> duration_units{
     {{"us", 1}, {"ms", 1'000}, {"s", 1'000'000}, {"min", 60'000'000}, {"h", 3'600'000'000}}};
+constexpr Unit day_unit{"d", 86'400'000'000};  // accepted, but never printed
 constexpr std::array<Unit, 4> size_units{
     {{"", 1}, {"KiB", 1U << 10}, {"MiB", 1U << 20}, {"GiB", 1U << 30}}};
 
-// A whole number followed by one of the units, nothing on overflow past `max`.
-template <std::size_t N>
-std::optional<std::uint64_t> parse_with_unit(std::string_view text,
-                                             const std::array<Unit, N>& units, std::uint64_t max) {
-  std::uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc{}) return std::nullopt;
-  const std::string_view name(stop, static_cast<std::size_t>(end - stop));
-  for (const Unit& unit : units) {
-    if (unit.name != name) continue;
-    if (number > max / unit.size) return std::nullopt;
-    return number * unit.size;
-  }
-  return std::nullopt;
+// Splits "20min" into "20" and "min".
+std::pair<std::string_view, std::string_view> split_unit(std::string_view text) {
+  const std::size_t end = std::min(text.find_first_not_of("0123456789."), text.size());
+  return {text.substr(0, end), text.substr(end)};
 }
 
 template <std::size_t N>
@@ -51,10 +45,15 @@ std::optional<std::uint16_t> parse_port(std::string_view text) {
 }  // namespace
 
 std::optional<Duration> parse_duration(std::string_view text) {
-  constexpr auto max = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
-  auto count = parse_with_unit(text, duration_units, max);
-  if (!count) return std::nullopt;
-  return Duration(static_cast<std::int64_t>(*count));
+  const auto [digits, name] = split_unit(text);
+  // A long double represents every count of microseconds exactly.
+  const auto number = read_decimal<long double>(digits);
+  const Unit* unit =
+      name == day_unit.name ? &day_unit : std::ranges::find(duration_units, name, &Unit::name);
+  if (!number || unit == duration_units.end()) return std::nullopt;
+  const long double count = std::round(*number * static_cast<long double>(unit->size));
+  if (count > static_cast<long double>(Duration::max().count())) return std::nullopt;
+  return Duration(static_cast<std::int64_t>(count));
 }
 
 std::string format_duration(Duration span) {
@@ -63,7 +62,13 @@ std::string format_duration(Duration span) {
 }
 
 std::optional<std::uint64_t> parse_byte_size(std::string_view text) {
-  return parse_with_unit(text, size_units, std::numeric_limits<std::uint64_t>::max());
+  const auto [digits, name] = split_unit(text);
+  const auto number = read_decimal<std::uint64_t>(digits);
+  const Unit* unit = std::ranges::find(size_units, name, &Unit::name);
+  if (!number || unit == size_units.end() ||
+      *number > std::numeric_limits<std::uint64_t>::max() / unit->size)
+    return std::nullopt;
+  return *number * unit->size;
 }
 
 std::string format_byte_size(std::uint64_t bytes) { return format_with_unit(bytes, size_units); }

@@ -20,7 +20,7 @@
 
 namespace canopy {
 
-// "500ms", "2s", "20min", "1h", "250us": a whole number and a unit, not negative.
+// "250us", "500ms", "1.5s", "20min", "1h", "7d": a number that is not negative, and a unit.
 std::optional<Duration> parse_duration(std::string_view text);
 std::string format_duration(Duration span);
 

@@ -14,10 +14,6 @@ namespace canopy {
 
 std::optional<std::chrono::milliseconds> node::parse_age(std::string_view text) {
   if (text == "0") return std::chrono::milliseconds(0);
-  if (text.ends_with('d')) {
-    const auto days = OptionValue<std::uint16_t>::parse(text.substr(0, text.size() - 1));
-    if (days) return std::chrono::days(*days);
-  }
   const auto age = parse_duration(text);
   if (!age || *age < std::chrono::milliseconds(1)) return std::nullopt;
   return std::chrono::duration_cast<std::chrono::milliseconds>(*age);

@@ -309,7 +309,11 @@ TEST(OptionValue, durations_need_a_unit_and_do_not_overflow) {
   EXPECT_EQ(parse_duration("250us"), 250us);
   EXPECT_EQ(parse_duration("20min"), 20min);
   EXPECT_EQ(parse_duration("0s"), 0s);
-  for (const char* wrong : {"", "20", "-1s", "1.5s", "s", "1 s", "9223372036854775807h"})
+  EXPECT_EQ(parse_duration("1.5s"), 1500ms);
+  EXPECT_EQ(parse_duration("0.3d"), 432min);
+  EXPECT_EQ(parse_duration(format_duration(Duration::max())), Duration::max());
+  for (const char* wrong :
+       {"", "20", "-1s", "1.5.0s", "1,5s", "nans", ".s", "s", "1 s", "9223372036854775807h"})
     EXPECT_FALSE(parse_duration(wrong)) << wrong;
   EXPECT_EQ(format_duration(90s), "90s");
   EXPECT_EQ(format_duration(2h), "2h");
