@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/options/option_value.hpp"
+#include "base/text/url.hpp"
 #include "io/http/tls_context.hpp"
 #include "node/bootstrap/advertise.hpp"
 
@@ -20,7 +21,7 @@ void warn_if_exposed(const Module::Listen& listen, std::string_view rights, std:
 void warn_if_uncertified(const Module::Listen& listen, const std::string& url,
                          const gateway::TlsContext* tls, std::vector<Finding>& findings) {
   if (!tls) return;
-  const auto address = parse_endpoint(url.substr(url.find("://") + 3));
+  const auto address = parse_endpoint(split_url(url).authority);
   if (!address || tls->covers(address->host)) return;
   findings.push_back(
       {"hostname", Finding::Severity::warning,

@@ -1,5 +1,6 @@
 #include "gateway/aws/base_url.hpp"
 
+#include "base/text/url.hpp"
 #include "io/http/http_text.hpp"
 #include "io/http/percent.hpp"
 #include "storage/queue/api/arn.hpp"
@@ -19,14 +20,11 @@ bool is_prefix_segment(std::string_view segment) {
 }  // namespace
 
 std::optional<BaseUrl> parse_base_url(std::string_view text) {
-  text = without_trailing_slashes(text);
-  if (!text.starts_with("http://") && !text.starts_with("https://")) return std::nullopt;
-  const std::size_t host_begin = text.find("//") + 2;
-  const std::string_view origin = text.substr(0, text.find('/', host_begin));
-  const std::string_view prefix = text.substr(origin.size());
-  if (!is_authority(origin.substr(host_begin)) || longest_prefix(prefix) != prefix)
+  const auto [scheme, authority, prefix, suffix] = split_url(without_trailing_slashes(text));
+  if ((scheme != "http" && scheme != "https") || !is_authority(authority) ||
+      longest_prefix(prefix) != prefix || !suffix.empty())
     return std::nullopt;
-  return BaseUrl{std::string(origin), std::string(prefix)};
+  return BaseUrl{std::string(scheme).append("://").append(authority), std::string(prefix)};
 }
 
 bool is_regional_account(std::string_view segment) {

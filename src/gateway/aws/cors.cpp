@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "base/text/url.hpp"
 #include "base/text/wildcard.hpp"
 #include "gateway/aws/base_url.hpp"
 #include "io/http/http_text.hpp"
@@ -23,10 +24,10 @@ CorsPolicy::CorsPolicy(const std::vector<std::string>& origins) {
 }
 
 bool CorsPolicy::is_valid_origin(std::string_view text) {
-  const std::size_t scheme = text.find("://");
-  if (scheme == 0 || scheme == std::string_view::npos) return text == "*";
-  return is_host(text.substr(0, scheme)) &&
-         is_authority(without_trailing_slashes(text.substr(scheme + 3)));
+  const UrlParts url = split_url(without_trailing_slashes(text));
+  if (url.scheme.empty()) return text == "*";
+  return is_host(url.scheme) && is_authority(url.authority) && url.path.empty() &&
+         url.suffix.empty();
 }
 
 bool CorsPolicy::is_preflight(const Request& request) {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "base/text/url.hpp"
 #include "gateway/aws/base_url.hpp"
 #include "io/http/percent.hpp"
 #include "storage/queue/api/arn.hpp"
@@ -41,24 +42,6 @@ bool is_region(std::string_view text) {
          });
 }
 
-struct UrlParts {
-  std::string_view host;
-  std::string_view path;
-};
-
-UrlParts parts_of(std::string_view url) {
-  UrlParts parts;
-  const std::size_t scheme = url.find("://");
-  if (scheme != std::string_view::npos) {
-    url.remove_prefix(scheme + 3);
-    const std::size_t slash = std::min(url.find('/'), url.size());
-    parts.host = url.substr(0, slash);
-    url.remove_prefix(slash);
-  }
-  parts.path = url.substr(0, std::min(url.find('?'), url.find('#')));
-  return parts;
-}
-
 // Clients of emulators also sign for regions such as "local".
 std::optional<queue::QueueName> queue_in_region(std::string_view encoded_region,
                                                 std::string_view account, std::string_view name) {
@@ -88,12 +71,12 @@ std::string_view region_of_host(std::string_view host) {
 bool is_account(std::string_view text) noexcept { return queue::is_account_id(text); }
 
 bool is_url_without_path(std::string_view url) {
-  const UrlParts parts = parts_of(url);
-  return !parts.host.empty() && parts.path.empty();
+  const UrlParts parts = split_url(url);
+  return !parts.authority.empty() && parts.path.empty();
 }
 
 std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Place& place) {
-  const UrlParts parts = parts_of(url);
+  const UrlParts parts = split_url(url);
   const auto named = [&](std::string_view region, std::string_view account,
                          std::string_view name) -> std::optional<queue::QueueName> {
     if (name.empty()) return std::nullopt;
@@ -102,7 +85,7 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
   };
   if (url.find('/') == std::string_view::npos) return named({}, place.account, url);
   const std::string_view prefix =
-      place.accepts_any_prefix ? longest_prefix(parts.path) : parts_of(place.origin).path;
+      place.accepts_any_prefix ? longest_prefix(parts.path) : split_url(place.origin).path;
   const std::string_view path = without_trailing_slashes(without_prefix(parts.path, prefix));
   if (!path.starts_with('/')) return std::nullopt;
   const auto [steps, count] = split<5>(path.substr(1), '/');
@@ -113,13 +96,13 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
     const std::size_t separator = steps[0].find('_');
     return queue_in_region(steps[0].substr(separator + 1), steps[0].substr(0, separator), steps[1]);
   }
-  if (is_account(steps[0])) return named(region_of_host(parts.host), steps[0], steps[1]);
-  if (steps[0] == "queue") return named(region_of_host(parts.host), place.account, steps[1]);
+  if (is_account(steps[0])) return named(region_of_host(parts.authority), steps[0], steps[1]);
+  if (steps[0] == "queue") return named(region_of_host(parts.authority), place.account, steps[1]);
   return std::nullopt;
 }
 
 std::string queue_url(const queue::QueueName& queue, const Place& place) {
-  std::string_view implied = region_of_host(parts_of(place.origin).host);
+  std::string_view implied = region_of_host(split_url(place.origin).authority);
   if (implied.empty()) implied = place.default_region;
   if (queue.region == place.region && (implied.empty() || queue.region == implied))
     return fmt::format("{}/{}/{}", place.origin, queue.account, queue.name);

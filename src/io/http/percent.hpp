@@ -1,6 +1,6 @@
 // Percent-encoding of URLs and forms (RFC 3986, application/x-www-form-urlencoded).
 //
-// Boost.URL is not used because it rejects a stray '%', which forms must tolerate.
+// base/text/url.hpp says why Boost.URL is not used.
 #pragma once
 
 #include <string>

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "base/text/url.hpp"
 #include "base/text_reader.hpp"
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
@@ -209,12 +210,7 @@ bool names_region(std::string_view url) {
   return from_end[1].find('_') != std::string_view::npos || from_end[3] == "queue";
 }
 
-std::string_view host_of(std::string_view queue) {
-  const std::size_t scheme = queue.find("://");
-  if (scheme == std::string_view::npos) return {};
-  queue.remove_prefix(scheme + 3);
-  return queue.substr(0, queue.find('/'));
-}
+std::string_view host_of(std::string_view queue) { return split_url(queue).authority; }
 
 void tell_of_another_host(std::string_view queue, std::string_view own_url) {
   const HostAndPort asked = split(host_of(queue));

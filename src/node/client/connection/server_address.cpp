@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/options/option_value.hpp"
+#include "base/text/url.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "node/client/connection/failure.hpp"
@@ -31,10 +32,10 @@ ServerAddress parse_server_url(std::string_view text, std::string_view source) {
   text = trim_blanks(text);
   ServerAddress server;
   server.url = text;
-  const std::size_t scheme_end = text.find("://");
-  std::string scheme(text.substr(0, scheme_end));
+  const UrlParts parts = split_url(text);
+  std::string scheme(parts.scheme);
   for (char& letter : scheme) letter = static_cast<char>(letter | 0x20);
-  if (scheme_end == std::string_view::npos || (scheme != "http" && scheme != "https"))
+  if (scheme != "http" && scheme != "https")
     throw refusal("expected the URL of a daemon's --http listener, such as https://HOST:7480");
   if (!is_one_word(text))
     throw refusal("the URL must be at most 4096 ASCII characters, without blanks");
@@ -43,9 +44,8 @@ ServerAddress parse_server_url(std::string_view text, std::string_view source) {
         "the URL must have no user, query or fragment: give the token with --server-token-file or "
         "CANOPY_SERVER_TOKEN");
   server.tls = scheme == "https";
-  text.remove_prefix(scheme_end + 3);
-  server.authority = text.substr(0, text.find('/'));
-  server.path = text.substr(server.authority.size());
+  server.authority = parts.authority;
+  server.path = parts.path;
   while (server.path.ends_with('/')) server.path.pop_back();
   const bool has_port =
       !server.authority.ends_with(']') && server.authority.find(':') != std::string::npos;

@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "base/text/daemon_groups.hpp"
+#include "base/text/url.hpp"
 #include "storage/queue/api/arn.hpp"
 #include "storage/topic/api/rejection.hpp"
 
@@ -11,17 +12,10 @@ namespace canopy::topic {
 
 namespace {
 
-std::string_view authority_of(std::string_view url) {
-  const std::size_t separator = url.find("://");
-  if (separator == std::string_view::npos) return {};
-  url.remove_prefix(separator + 3);
-  return url.substr(0, url.find_first_of("/?#"));
-}
-
 void check_url(const std::string& protocol, const std::string& url) {
   if (!url.starts_with(protocol + "://"))
     throw invalid("Endpoint must match the specified protocol");
-  const std::string_view authority = authority_of(url);
+  const std::string_view authority = split_url(url).authority;
   const std::string_view host = authority.substr(authority.rfind('@') + 1);
   if (host.empty() || host.front() == ':' || url.find_first_of(" \\") != std::string::npos)
     throw invalid("Endpoint Reason: the URL is malformed");
@@ -87,7 +81,7 @@ void check_endpoint(const std::string& protocol, const std::string& endpoint, bo
 }
 
 std::string without_password(std::string endpoint) {
-  const std::string_view authority = authority_of(endpoint);
+  const std::string_view authority = split_url(endpoint).authority;
   const std::size_t colon = authority.find(':');
   const std::size_t at = authority.rfind('@');
   if (at != std::string_view::npos && colon < at)
