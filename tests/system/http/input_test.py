@@ -74,7 +74,7 @@ class Options(InputCase):
                 for encoding in ("utf-16", "utf-16-be", "utf-32"):
                     path = self.file(certificate.read_text().encode(encoding))
                     self.assertRegex(self.check(status, option, path, *more),
-                                     f"{path}.*the text is {encoding[:6].upper()}")
+                                     f"{path}.*line 1, column 1: not UTF-8 text")
                 self.assertIn("it is a directory", self.check(status, option, self.folder, *more))
 
     def test_certificates_of_listeners(self):
