@@ -1,10 +1,8 @@
 #include "base/text/ip_range.hpp"
 
 #include <algorithm>
-#include <memory>
+#include <arpa/inet.h>
 #include <string>
-
-#include <openssl/x509v3.h>
 
 #include "base/number.hpp"
 
@@ -20,28 +18,26 @@ bool is_ipv4(const IpAddress& address) {
   return std::equal(address.begin(), address.end() - ipv4_bits / 8, ipv4_mapped.begin());
 }
 
-// OpenSSL's parser tolerates signs, spaces and numbers that overflow.
-bool has_only_short_numbers(std::string_view text) {
-  std::size_t digits = 0;
+// Stored policies may have addresses such as 10.01.0.0, which inet_pton() refuses.
+std::string without_leading_zeros(std::string_view text) {
+  std::string plain;
   for (const char c : text) {
-    digits = c == '.' || c == ':' ? 0 : digits + 1;
-    if (digits > 4) return false;
+    const bool follows_zero = plain == "0" || plain.ends_with(".0") || plain.ends_with(":0");
+    if (follows_zero && c >= '0' && c <= '9') plain.pop_back();
+    plain += c;
   }
-  const char* allowed =
-      text.find(':') == std::string_view::npos ? "0123456789." : "0123456789abcdefABCDEF.:";
-  return text.find_first_not_of(allowed) == std::string_view::npos;
+  return plain;
 }
 
 }  // namespace
 
 std::optional<IpAddress> parse_ip_address(std::string_view text) {
-  if (!has_only_short_numbers(text)) return std::nullopt;
-  const std::unique_ptr<ASN1_OCTET_STRING, decltype(&ASN1_OCTET_STRING_free)> bytes(
-      a2i_IPADDRESS(std::string(text).c_str()), &ASN1_OCTET_STRING_free);
-  if (!bytes) return std::nullopt;
+  if (text.find('\0') != std::string_view::npos) return std::nullopt;
+  const bool is_ipv6 = text.find(':') != std::string_view::npos;
   IpAddress address = ipv4_mapped;
-  const int size = ASN1_STRING_length(bytes.get());
-  std::copy_n(ASN1_STRING_get0_data(bytes.get()), size, address.end() - size);
+  std::uint8_t* const bytes = &address[is_ipv6 ? 0 : (ipv6_bits - ipv4_bits) / 8];
+  if (::inet_pton(is_ipv6 ? AF_INET6 : AF_INET, without_leading_zeros(text).c_str(), bytes) != 1)
+    return std::nullopt;
   return address;
 }
 

@@ -131,6 +131,12 @@ TEST(IpRange, AgreesWithIntegerArithmetic) {
   for (const char* bad :
        {"", "1.2.3", "1.2.3.256", "1.2.3.4.5", "1.2.3.4/", "+1.2.3.4", "::/129", "1.2.3.4:80"})
     EXPECT_FALSE(IpRange::parse(bad)) << bad;
+  EXPECT_FALSE(parse_ip_address(std::string_view("1.2.3.4\0", 8)));
+}
+
+TEST(IpRange, ReadsLeadingZerosAsDecimal) {
+  EXPECT_EQ(parse_ip_address("010.001.000.100").value(), parse_ip_address("10.1.0.100"));
+  EXPECT_EQ(parse_ip_address("0000:00a0::0100").value(), parse_ip_address("0:a0::100"));
 }
 
 TEST(IsoTime, ReadsWhatTheCLibraryWrites) {
