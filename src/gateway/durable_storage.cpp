@@ -55,13 +55,6 @@ class ServiceLink {
     if (service_) copies->save(group, definition, reply);
   }
 
-  // `queues` must outlive the service.
-  bool are_epochs_readable(const QueueBackend* queues) {
-    constexpr queue::FormatVersion epochs_format = 2;
-    const std::lock_guard lock(mutex_);
-    return service_ && queues->format() >= epochs_format;
-  }
-
   bool is_healthy() {
     const std::lock_guard lock(mutex_);
     return service_ && service_->problem().empty();
@@ -115,7 +108,7 @@ void sweep_logs(durable::Parts& peer, const std::weak_ptr<ServiceLink>& partitio
 }
 
 durable::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
-                                    const QueueBackend& queues, routing::DefinitionCopies* copies,
+                                    routing::DefinitionCopies* copies,
                                     const std::shared_ptr<PartitionClock>& clock,
                                     const std::string& owner) {
   durable::Partition partition;
@@ -123,9 +116,6 @@ durable::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
   partition.call = std::bind_front(&ServiceLink::call, link);
   partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
   partition.is_full = std::bind_front(&ServiceLink::is_full, link);
-  partition.epochs_readable = [] { return true; };
-  if (copies)
-    partition.epochs_readable = std::bind_front(&ServiceLink::are_epochs_readable, link, &queues);
   partition.now = [clock] {
     return static_cast<std::uint64_t>(clock->now().time_since_epoch().count());
   };
@@ -141,11 +131,11 @@ durable::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
 
 class DurableExtension final : public Extension {
  public:
-  DurableExtension(detail::NodeCore& node, const QueueBackend& queues, gateway::Service& local,
+  DurableExtension(detail::NodeCore& node, gateway::Service& local,
                    routing::DefinitionCopies* copies, const QueueBackend::Site& site)
       : link_(std::make_shared<ServiceLink>(node, local)),
         logs_(std::make_shared<durable::Logs>(
-            to_log_partition(link_, queues, copies, local.clock(), node.self().name))),
+            to_log_partition(link_, copies, local.clock(), node.self().name))),
         shelf_(std::make_shared<durable::LogShelf>(durable::make_shelf(
             site.pool, std::bind_front(&ServiceLink::call_with_lease, link_, site.has_lease)))) {
     link_->post([link = link_, shelf = shelf_](durable::Parts& peer) {
@@ -208,8 +198,7 @@ std::unique_ptr<Extension> DurableStorage::make_extension(detail::NodeCore& node
                                                           gateway::Service& local,
                                                           const QueueBackend::Site& site) {
   return std::make_unique<DurableExtension>(
-      node, queues, local, &local == queues.embedded() ? nullptr : queues.definition_copies(),
-      site);
+      node, local, &local == queues.embedded() ? nullptr : queues.definition_copies(), site);
 }
 
 DurableStorage::DurableStorage(detail::NodeCore& node, QueueBackend& queues)

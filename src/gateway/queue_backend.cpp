@@ -146,7 +146,6 @@ std::shared_ptr<Partition> QueueBackend::open_partition(const std::string& pool,
   options.open_remote = std::move(open);
   options.remote_room_problem = std::move(room);
   options.host.flush_bytes = remote_flush_bytes;
-  options.host.shared_format = &cluster_->format();
   options.host.machine.limits.load_bytes_max = remote_load_bytes_max;
   options.host.machine.origin.incarnation = epoch << incarnation_shift;
   auto partition = std::make_unique<Partition>(options);

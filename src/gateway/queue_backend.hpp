@@ -42,9 +42,6 @@ class QueueBackend final : public gateway::Service {
   void cancelled(const std::shared_ptr<gateway::Call>& call) override;
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
-  bool has_oldest_gateways() const override {
-    return is_clustered() && cluster_->has_oldest_gateways();
-  }
 
   bool is_clustered() const { return router_ != nullptr; }
   // Of gateways that share queues without a database.
@@ -55,10 +52,6 @@ class QueueBackend final : public gateway::Service {
   // Null without PostgreSQL, and while the gateway waits for it.
   routing::DefinitionCopies* definition_copies() const {
     return is_clustered() ? cluster_->definition_copies() : nullptr;
-  }
-  // The newest format that all gateways can read.
-  queue::FormatVersion format() const {
-    return is_clustered() ? cluster_->format().load() : queue::current_format;
   }
 
   GatewayFacts facts() const;

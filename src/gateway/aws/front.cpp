@@ -231,12 +231,7 @@ Answer Front::finish(const Reply& reply, const queue::Outcome& outcome) {
   // A peek answers in the shape of a receive, which is what its callers read.
   std::string_view action = action_names[reply.action];
   if (action == "PeekMessage") action = "ReceiveMessage";
-  if (!shared_.service.has_oldest_gateways())
-    return write_result(reply.protocol, action, *outcome, reply.place, request_id());
-  // The client may take a URL to any gateway of the cluster.
-  Place place = reply.place;
-  place.long_urls = true;
-  return write_result(reply.protocol, action, *outcome, place, request_id());
+  return write_result(reply.protocol, action, *outcome, reply.place, request_id());
 }
 
 void Front::log_refusal(const Reply& reply, const queue::Error& error) {

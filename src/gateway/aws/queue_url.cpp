@@ -108,8 +108,6 @@ std::string queue_url(const queue::QueueName& queue, const Place& place) {
     return fmt::format("{}/{}/{}", place.origin, queue.account, queue.name);
   std::string region;
   percent_encode(queue.region, false, region);
-  if (place.long_urls)
-    return fmt::format("{}/queue/{}/{}/{}", place.origin, region, queue.account, queue.name);
   return fmt::format("{}/{}_{}/{}", place.origin, queue.account, region, queue.name);
 }
 

@@ -19,8 +19,6 @@ struct Place {
   // QueueUrls may have any valid path prefix, not just that of `origin`. For local callers, who
   // cannot know which prefixes proxies announce.
   bool accepts_any_prefix = false;
-  // Gives the region in the long form, which is the only one that release 8ee1399 reads.
-  bool long_urls = false;
 };
 
 // Any of the forms that AWS or a local emulator has had:

@@ -84,7 +84,6 @@ class Cluster::Assembly : ClusterParts {
   std::vector<Counter> counters() const;
   node::GatewayFacts facts() const;
 
-  using ClusterParts::formats;
   std::optional<Router> router;
   std::optional<StorageCommands> commands;
   // Set once the database has been found. `pools` and `group` exist from then on.
@@ -137,7 +136,6 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
       storage_(options.storage),
       memory_(options.storage_memory_bytes) {
   self.id = node::system_entropy() >> 1 | 1;
-  self.format = queue::current_format;
   if (!on_overlay(*node_, [this](node::Overlay& overlay) { self.peer = overlay.self(); }))
     throw StartError("the node has been closed");
   is_temporary_ |= (self.peer.roles & role::transient) != 0;
@@ -160,7 +158,7 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
                       core->mailbox().post_always(
                           [core, to, frame] { core->overlay().send_to_gateway(to, frame); });
                     });
-  dispatcher.emplace(loop, local, *forwarder, formats, options.limits.wait_max);
+  dispatcher.emplace(loop, local, *forwarder, options.limits.wait_max);
   if (tables) {
     catalogue.emplace(loop, *dispatcher, std::make_unique<PostgresCatalogueStore>(*tables), own(),
                       [this] {
@@ -198,7 +196,7 @@ postgres::PoolIdentity Cluster::Assembly::find_database() {
 void Cluster::Assembly::join_pools(const postgres::PoolIdentity& identity) {
   forwarder->channel().set_secret(identity.secret);
   pools.emplace(
-      loop, *forwarder, *dispatcher, formats,
+      loop, *forwarder, *dispatcher,
       postgres::PoolOptions{placement::first_pool, storage_.url, identity.uuid, self,
                             storage_.lease, durability_of(storage_), storage_.forward_only,
                             !node_->data_directory().empty(), tables->database().servers()},
@@ -395,7 +393,6 @@ void Cluster::Assembly::heard(const Notice& notice) {
   const auto* other = std::get_if<GatewayNotice>(&notice);
   if (other == nullptr) return;
   forwarder->channel().watch(other->gateway, loop.now());
-  formats.saw({&other->gateway, 1}, loop.now());
   const bool is_returning =
       ring->known_queues(placement::embedded_partition(other->gateway.peer.name)) != nullptr;
   if (!ring->announced(other->gateway, other->version, other->store, other->is_temporary)) return;
@@ -516,11 +513,6 @@ void Cluster::give_back(QueueName queue, std::vector<std::string> receipt_handle
 std::string Cluster::problem() const { return assembly_->router->problem(); }
 std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
 node::GatewayFacts Cluster::facts() const { return assembly_->facts(); }
-bool Cluster::has_oldest_gateways() const { return assembly_->formats.has_oldest(); }
-
-const std::atomic<queue::FormatVersion>& Cluster::format() const {
-  return assembly_->formats.format();
-}
 bool Cluster::awaits_database() const { return assembly_->awaits_database(); }
 DefinitionCopies* Cluster::definition_copies() const { return assembly_->definition_copies; }
 

@@ -12,7 +12,6 @@
 #include "node/diagnostics/gateway_facts.hpp"
 #include "storage/partition/partition.hpp"
 #include "storage/queue/api/limits.hpp"
-#include "storage/queue/format/format_version.hpp"
 #include "storage/store/recovery.hpp"
 
 namespace canopy::routing {
@@ -67,13 +66,10 @@ class Cluster final : public gateway::Service {
   void cancelled(const std::shared_ptr<gateway::Call>& call) override;
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
-  bool has_oldest_gateways() const override;
 
   std::vector<Counter> counters() const;
   // Those about readiness, pools and twins.
   node::GatewayFacts facts() const;
-  // The newest format that all gateways can read.
-  const std::atomic<queue::FormatVersion>& format() const;
   bool awaits_database() const;
   // Null without PostgreSQL, and until the database has been found.
   DefinitionCopies* definition_copies() const;

@@ -16,7 +16,6 @@ struct ClusterParts {
   Directory& directory() { return catalogue ? static_cast<Directory&>(*catalogue) : *ring; }
 
   GatewayAddress self;
-  placement::FormatAgreement formats;
   ThreadLoop loop;
   LocalPartitions local{loop};
   std::optional<Forwarder> forwarder;

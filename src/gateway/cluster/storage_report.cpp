@@ -71,11 +71,7 @@ json::object report_storage(ClusterParts& parts) {
   }
   json::object pins;
   for (const auto& [account, pool] : known.pins) pins[account] = pool;
-  return {{"pools", pools},
-          {"partitions", partitions},
-          {"pins", pins},
-          {"twins", twins},
-          {"format", parts.formats.format().load()}};
+  return {{"pools", pools}, {"partitions", partitions}, {"pins", pins}, {"twins", twins}};
 }
 
 json::object report_queue(ClusterParts& parts, const QueueName& name) {

@@ -154,8 +154,7 @@ void Logs::on_loaded(Lane& lane, queue::Result& result) {
   const std::uint64_t now = partition_.now();
   // A log that has been moved away and back has a new number, and so starts a new epoch too.
   Transaction& transaction = lane.batches.front().transaction.emplace(
-      std::move(loaded.records), now, partition_.opening + lane.number,
-      partition_.epochs_readable(), partition_.clock_steps());
+      std::move(loaded.records), now, partition_.opening + lane.number, partition_.clock_steps());
   for (const durable::Call& call : lane.batches.front().calls) transaction.prepare(call);
   if (!transaction.exceeds_retention()) return prepare_ids(lane);
   queue::ReadRecords read = transaction.oldest_extents();

@@ -15,9 +15,8 @@ using OnOutcome = std::function<void(queue::Outcome&&)>;
 struct Partition {
   std::function<void(queue::Action, OnOutcome)> call;  // never completes within the call
   std::function<bool()> has_room;
-  std::function<bool()> is_full;          // that is why it has no room, and not a passing fault
-  std::function<bool()> epochs_readable;  // by all gateways that share the storage
-  std::function<std::uint64_t()> now;     // Unix milliseconds
+  std::function<bool()> is_full;       // that is why it has no room, and not a passing fault
+  std::function<std::uint64_t()> now;  // Unix milliseconds
   std::uint64_t opening = 0;  // random, and different each time that the partition is opened
   // Optional: keeps a copy of a group's definition outside the partition, or removes it if the
   // definition is empty. The completion is null when the definition has only been read.

@@ -98,11 +98,8 @@ queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
 }
 
 Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now,
-                         std::uint64_t writer, bool epochs_readable, queue::ClockSteps clock_steps)
-    : now_(now),
-      clock_steps_(std::move(clock_steps)),
-      writer_(writer),
-      epochs_readable_(epochs_readable) {
+                         std::uint64_t writer, queue::ClockSteps clock_steps)
+    : now_(now), clock_steps_(std::move(clock_steps)), writer_(writer) {
   for (queue::Record& record : records) records_[record.key] = std::move(record.value);
   get(head_key, head_);
 }
@@ -264,7 +261,7 @@ void Transaction::create(const Call& call) {
   head_.set_age_ms_max(call.age_ms_max());
   head_.set_bytes_max(call.bytes_max());
   head_.set_receipt_table_time(now_);
-  begin_epoch();
+  durable::begin_epoch(head_, writer_, now_);
   put(definition_key, call.definition());
 }
 
@@ -292,7 +289,7 @@ errc Transaction::append(Call& call, Answer& answer) {
   add_receipt(receipt, first.sequence(), answer.position(), call);
   const std::string key = receipt_key(head_.receipt_table(), first);
   if (verdict == errc{}) {
-    begin_epoch();
+    durable::begin_epoch(head_, writer_, now_);
     add_new_messages(call, answer);
   }
   *receipt.mutable_repeats() = answer.repeats();
@@ -402,12 +399,6 @@ void Transaction::expire_ids() {
   if (had_series) put(series_key, ids_->retained().to_record().SerializeAsString());
   changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(UINT64_MAX, 0)});
   head_.clear_ids();
-}
-
-// A gateway of format 1 that takes over a bridge would not recognise the epoch of its position, and
-// would start again from the oldest message.
-void Transaction::begin_epoch() {
-  if (epochs_readable_ || !head_.epochs().empty()) durable::begin_epoch(head_, writer_, now_);
 }
 
 void Transaction::add_chunk(durable::Chunk& chunk) {

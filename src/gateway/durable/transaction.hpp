@@ -21,10 +21,9 @@ class Transaction {
   // The records that the constructor needs.
   static queue::ReadRecords records_for(const std::vector<durable::Call>& calls);
 
-  // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch(). Unless
-  // `epochs_readable`, a log that has only its original epoch keeps that one.
+  // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch().
   Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer,
-              bool epochs_readable, queue::ClockSteps clock_steps = {});
+              queue::ClockSteps clock_steps = {});
 
   // Retention comes first. Pass each call to prepare(), which takes new limits and purges from it.
   // If retention is then exceeded, read oldest_extents() and pass them to trim(). If a purge ends
@@ -63,7 +62,6 @@ class Transaction {
   void create(const durable::Call& call);
   errc append(durable::Call& call, durable::Answer& answer);
   errc check_condition(const durable::Call& call, durable::Answer& answer) const;
-  void begin_epoch();
   void add_chunk(durable::Chunk& chunk);
   void add_new_messages(durable::Call& call, durable::Answer& answer);
   void renew_ids(durable::Answer& answer);
@@ -78,7 +76,6 @@ class Transaction {
   const std::uint64_t now_;
   const queue::ClockSteps clock_steps_;
   const std::uint64_t writer_;
-  const bool epochs_readable_;
   std::map<std::string, std::string> records_;
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;

@@ -59,7 +59,7 @@ durable::Storage MemoryLogs::open(const Gateway& gateway) {
     gateway.later(
         [done, outcome = apply_to_logs(logs_, action)]() mutable { done(std::move(outcome)); });
   };
-  partition.has_room = partition.epochs_readable = [] { return true; };
+  partition.has_room = [] { return true; };
   partition.is_full = [] { return false; };
   partition.now = gateway.unix_ms;
   partition.opening = ++openings_;

@@ -18,12 +18,8 @@ constexpr Duration small_answer_time = 1min;
 }  // namespace
 
 Dispatcher::Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder,
-                       const placement::FormatAgreement& formats, Duration long_poll_max)
-    : loop_(loop),
-      local_(local),
-      forwarder_(forwarder),
-      formats_(formats),
-      long_poll_max_(long_poll_max) {
+                       Duration long_poll_max)
+    : loop_(loop), local_(local), forwarder_(forwarder), long_poll_max_(long_poll_max) {
   forwarder_.on_answer([this](CallId id, Outcome outcome) { answered(id, std::move(outcome)); });
   forwarder_.channel().on_loss([this](GatewayId server) { repeat_receives(server); });
   loop_.every(200ms, [this] { expire(); });
@@ -64,9 +60,6 @@ std::string Dispatcher::why_unavailable(const PartitionId& partition) const {
 }
 
 void Dispatcher::send(const PartitionId& partition, RequestPtr request, Reply reply) {
-  if (queue::format_of(request->action) > formats_.format())
-    return reply(queue::Error{ErrorCode::unsupported_operation,
-                              "This call needs a newer release on all gateways."});
   start({partition, std::move(request), std::move(reply)});
 }
 

@@ -1,14 +1,12 @@
 // Gets a request executed by a given partition, whoever owns it. A request waits up to five
 // seconds for an owner. It is sent again if it had no effect, or if its outcome is unknown and it
-// is repeatable. A request with a basis is tried only once. A request that some gateway could not
-// read is refused as unsupported_operation.
+// is repeatable. A request with a basis is tried only once.
 #pragma once
 
 #include <unordered_map>
 
 #include "io/log_limit.hpp"
 #include "storage/dispatch/forwarder.hpp"
-#include "storage/placement/format_agreement.hpp"
 
 namespace canopy::routing {
 
@@ -18,8 +16,7 @@ inline constexpr Duration retry_interval = std::chrono::milliseconds(25);
 class Dispatcher {
  public:
   // `long_poll_max` is the longest wait of a receive.
-  Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder,
-             const placement::FormatAgreement& formats, Duration long_poll_max);
+  Dispatcher(Loop& loop, LocalPartitions& local, Forwarder& forwarder, Duration long_poll_max);
 
   // `problem` explains why the partition's pool is away, if it is. Calls go to the owner only if
   // the channel watches it.
@@ -70,7 +67,6 @@ class Dispatcher {
   Loop& loop_;
   LocalPartitions& local_;
   Forwarder& forwarder_;
-  const placement::FormatAgreement& formats_;
   const Duration long_poll_max_;
   std::map<PartitionId, Owner> owners_;
   CallId last_id_ = 0;

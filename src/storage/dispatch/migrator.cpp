@@ -115,15 +115,9 @@ void Migrator::copy_and_commit(Move& move, const Progress& progress) {
 }
 
 // The source's commit may have been lost in a failover since it was acknowledged, and the queue
-// would then get two homes. The target therefore asks the source itself, if its format allows.
+// would then get two homes. The target therefore asks the source itself.
 void Migrator::conclude(const Move& move) {
-  const PartitionId& target = move.target.partition;
-  const Outcome outcome = attempt(target, operation(move.name, op::Conclude{move.session}));
-  if (failed_with(outcome, ErrorCode::unsupported_operation)) {
-    perform(target, move.name, op::EndArrival{move.session, true});
-    return;
-  }
-  if (!outcome) throw CommandFailed(outcome.error());
+  const Outcome outcome = perform(move.target.partition, move.name, op::Conclude{move.session});
   if (!op::result<bool>(outcome).value())
     throw CommandFailed(queue::unavailable_because("the queue did not stay at its target"));
 }

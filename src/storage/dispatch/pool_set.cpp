@@ -40,11 +40,10 @@ void PoolSet::connect(const std::string& name, const placement::PoolInfo& info) 
         const std::lock_guard lock(mutex_);
         return name == first_.name || admission.admits(users, alive_in_first_);
       }};
-  members_[name] = {
-      std::make_shared<postgres::Pool>(options, counters_, std::move(events)),
-      options.uuid,
-      {},
-      std::make_shared<PoolWatcher>(loop_, forwarder_.channel(), dispatcher_, formats_, name)};
+  members_[name] = {std::make_shared<postgres::Pool>(options, counters_, std::move(events)),
+                    options.uuid,
+                    {},
+                    std::make_shared<PoolWatcher>(loop_, forwarder_.channel(), dispatcher_, name)};
 }
 
 void PoolSet::updated(const std::string& name, const postgres::PoolView& view) {

@@ -21,12 +21,11 @@ class PoolSet {
   using Members = std::map<std::string, Member>;
 
   // `first` describes the first pool. The others differ in name, URL and UUID.
-  PoolSet(Loop& loop, Forwarder& forwarder, Dispatcher& dispatcher,
-          placement::FormatAgreement& formats, postgres::PoolOptions first, Serve serve)
+  PoolSet(Loop& loop, Forwarder& forwarder, Dispatcher& dispatcher, postgres::PoolOptions first,
+          Serve serve)
       : loop_(loop),
         forwarder_(forwarder),
         dispatcher_(dispatcher),
-        formats_(formats),
         first_(std::move(first)),
         serve_(std::move(serve)) {}
 
@@ -46,7 +45,6 @@ class PoolSet {
   Loop& loop_;
   Forwarder& forwarder_;
   Dispatcher& dispatcher_;
-  placement::FormatAgreement& formats_;
   const postgres::PoolOptions first_;
   const Serve serve_;
   postgres::PoolCounters counters_;

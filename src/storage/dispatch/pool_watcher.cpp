@@ -8,18 +8,11 @@ void PoolWatcher::update(const postgres::PoolView& view) {
   for (const GatewayAddress& gateway : view.gateways)
     if (alive_.contains(gateway.id)) channel_.watch(gateway, now);
 
-  // An owner counts for the format even if it has not yet registered again after a failover. One
-  // that was never seen registered is dead, like the owners in a restored dump.
-  std::vector<GatewayAddress> readers = view.gateways;
   for (const placement::PartitionState& partition : view.partitions) {
     const char* problem = view.problem.empty() ? "" : "is unavailable: its database cannot be used";
     dispatcher_.set_owner({pool_, partition.index}, partition.owner,
                           partition.halted.empty() ? problem : "is halted after a loss of data");
-    if (readers_.contains(partition.owner.id)) readers.push_back(partition.owner);
   }
-  readers_.clear();
-  for (const GatewayAddress& reader : readers) readers_.insert(reader.id);
-  formats_.saw(readers, now);
 
   if (!view.problem.empty()) return;
   for (const GatewayAddress& gateway : view.gateways_with_store)

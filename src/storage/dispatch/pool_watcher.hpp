@@ -1,25 +1,19 @@
-// Passes what one pool's tables say on to routing: who owns the partitions, which gateways may be
-// contacted, and which formats they read. No I/O.
+// Passes what one pool's tables say on to routing: who owns the partitions, and which gateways may
+// be contacted. No I/O.
 //
 // A gateway is contacted only after its row in canopy.gateway has been seen to change. A copy of a
 // database has the rows and the secret of the original's gateways, but they never renew them there.
 #pragma once
 
 #include "storage/dispatch/dispatcher.hpp"
-#include "storage/placement/format_agreement.hpp"
 #include "storage/postgres/pool.hpp"
 
 namespace canopy::routing {
 
 class PoolWatcher {
  public:
-  PoolWatcher(Loop& loop, placement::Channel& channel, Dispatcher& dispatcher,
-              placement::FormatAgreement& formats, std::string pool)
-      : loop_(loop),
-        channel_(channel),
-        dispatcher_(dispatcher),
-        formats_(formats),
-        pool_(std::move(pool)) {}
+  PoolWatcher(Loop& loop, placement::Channel& channel, Dispatcher& dispatcher, std::string pool)
+      : loop_(loop), channel_(channel), dispatcher_(dispatcher), pool_(std::move(pool)) {}
 
   void update(const postgres::PoolView& view);
   // The listed gateways that have proved to use this very database.
@@ -31,11 +25,9 @@ class PoolWatcher {
   Loop& loop_;
   placement::Channel& channel_;
   Dispatcher& dispatcher_;
-  placement::FormatAgreement& formats_;
   const std::string pool_;
   std::map<GatewayId, std::uint64_t> renewals_;
   std::set<GatewayId> alive_;
-  std::set<GatewayId> readers_;  // those that counted for the format at the last update
 };
 
 }  // namespace canopy::routing

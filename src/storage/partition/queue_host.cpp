@@ -241,8 +241,6 @@ bool QueueHost::present(queue::Token token) {
 // --- The log ---
 
 bool QueueHost::refuses(const queue::Command& command) const {
-  if (options_.shared_format != nullptr && format_of(command) > *options_.shared_format)
-    return true;
   return !store_problem_.empty() || (!room_problem_.empty() && takes_room(command));
 }
 

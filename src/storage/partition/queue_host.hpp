@@ -35,7 +35,6 @@
 #include "base/time.hpp"
 #include "storage/partition/discard_log.hpp"
 #include "storage/partition/service.hpp"
-#include "storage/queue/format/format_version.hpp"
 #include "storage/queue/machine.hpp"
 #include "storage/store/recovery.hpp"
 
@@ -51,8 +50,6 @@ struct QueueHostOptions {
   // The store is asked to write what it holds in memory after this much of the
   // log, so that the log can be cut.
   std::uint64_t flush_bytes = std::uint64_t{128} << 20;
-  // For a log that other gateways may replay: commands of a newer format are refused.
-  const std::atomic<queue::FormatVersion>* shared_format = nullptr;
 };
 
 struct QueueCounters {

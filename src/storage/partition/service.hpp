@@ -89,9 +89,6 @@ class Service {
   virtual bool is_full() const { return false; }
   // Only the service of one partition has a clock.
   virtual std::shared_ptr<node::PartitionClock> clock() const { return nullptr; }
-
-  // Whether a gateway that reads only the oldest format is known to serve the same queues.
-  virtual bool has_oldest_gateways() const { return false; }
 };
 
 }  // namespace canopy::gateway

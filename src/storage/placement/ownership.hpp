@@ -10,17 +10,16 @@
 
 #include "base/peer.hpp"
 #include "base/time.hpp"
-#include "storage/queue/format/format_version.hpp"
 
 namespace canopy::placement {
 
 // Identifies one run of a gateway. Never 0.
 using GatewayId = std::uint64_t;
 
+// Addresses stored in canopy.part may have a number after these fields, which is ignored.
 struct GatewayAddress {
   GatewayId id = 0;
   PeerDescriptor peer;
-  queue::FormatVersion format = queue::oldest_format;  // the newest that it can read
 };
 
 struct PartitionState {

@@ -67,12 +67,9 @@ TEST(QueueUrl, HasTwoSegmentsThatLeadToItsRegionFromAnyOther) {
     }
 }
 
-TEST(QueueUrl, HasTheLongFormForOlderGateways) {
-  Place mixed = here;
-  const queue::QueueName name{"ap-south-1", "000000000000", "q"};
-  EXPECT_EQ(queue_url(name, mixed), "http://gateway:9324/000000000000_ap-south-1/q");
-  mixed.long_urls = true;
-  EXPECT_EQ(queue_url(name, mixed), "http://gateway:9324/queue/ap-south-1/000000000000/q");
+TEST(QueueUrl, NamesAnotherRegionBesideTheAccount) {
+  EXPECT_EQ(queue_url({"ap-south-1", "000000000000", "q"}, here),
+            "http://gateway:9324/000000000000_ap-south-1/q");
 }
 
 }  // namespace

@@ -68,10 +68,5 @@ TEST_F(Failover, FindsAnUndeliveredMessageIfOwnersResumeOnAnotherServer) {
   EXPECT_TRUE(finds("undelivered", {.checks_server = false}));
 }
 
-TEST_F(Failover, FindsAQueueWithTwoHomesIfTheTargetOfAMigrationTrustsTheDriver) {
-  if (!full_run()) GTEST_SKIP() << "the search takes long; it needs a full run";
-  EXPECT_TRUE(finds("homes", {.format = queue::oldest_format}));
-}
-
 }  // namespace
 }  // namespace canopy::routing

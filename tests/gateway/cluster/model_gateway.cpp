@@ -68,7 +68,7 @@ ModelGateway::ModelGateway(ModelWorld& world, GatewayId id, Safeguards safeguard
     : events_(std::move(events)),
       loop(world.time),
       forwarder(loop, local, id, "secret", events_.send),
-      pool(world, loop, {id, {.incarnation = id}, safeguards.format}, safeguards,
+      pool(world, loop, {id, {.incarnation = id}}, safeguards,
            {[this](const postgres::PoolView& view) { watcher.update(view); },
             [this] { return forwarder.channel().reachable(loop.now()); },
             std::bind_front(&ModelGateway::attach, this),

@@ -26,15 +26,14 @@ class ModelGateway {
   void detach(std::uint32_t index);
 
   const Events events_;
-  placement::FormatAgreement formats_;
   std::map<std::uint32_t, std::shared_ptr<ExportSender>> export_senders_;
 
  public:
   VirtualLoop loop;
   LocalPartitions local{loop};
   Forwarder forwarder;
-  Dispatcher dispatcher{loop, local, forwarder, formats_, std::chrono::seconds(20)};
-  PoolWatcher watcher{loop, forwarder.channel(), dispatcher, formats_, placement::first_pool};
+  Dispatcher dispatcher{loop, local, forwarder, std::chrono::seconds(20)};
+  PoolWatcher watcher{loop, forwarder.channel(), dispatcher, placement::first_pool};
   ModelPool pool;
   Catalogue catalogue;
   Locator locator{loop, dispatcher, catalogue};

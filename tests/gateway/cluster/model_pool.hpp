@@ -15,7 +15,6 @@ struct Safeguards {
   bool checks_for_loss = true;
   bool checks_files = true;
   bool checks_server = true;
-  queue::FormatVersion format = queue::current_format;
 };
 
 class ModelPool {

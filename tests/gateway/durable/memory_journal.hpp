@@ -17,7 +17,7 @@ struct MemoryJournal {
   }
 
   Answer run(const Call& call) {
-    Transaction transaction(read(Transaction::records_for({call})), now, writer, true);
+    Transaction transaction(read(Transaction::records_for({call})), now, writer);
     transaction.prepare(call);
     if (transaction.exceeds_retention()) transaction.trim(read(transaction.oldest_extents()));
     if (const auto chunk = transaction.chunk_to_split()) transaction.split(read(*chunk));

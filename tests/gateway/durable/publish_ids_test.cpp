@@ -35,7 +35,7 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     partition.call = [this](const queue::Action& action, const OnOutcome& done) {
       tasks.emplace_back([=, this] { done(execute(action)); });
     };
-    partition.has_room = partition.epochs_readable = [] { return true; };
+    partition.has_room = [] { return true; };
     partition.is_full = [] { return false; };
     partition.now = [this] { return stored.now; };
     partition.id_budget = id_budget;

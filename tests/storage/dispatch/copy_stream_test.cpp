@@ -32,12 +32,11 @@ class CopyStreamTest : public testing::Test, public gateway::Service {
   std::uint64_t read = 0;
   std::vector<std::uint64_t> applied;
   std::map<std::uint64_t, queue::Error> failures;  // of the target, by step
-  placement::FormatAgreement formats;
   VirtualTime time;
   VirtualLoop loop{time};
   LocalPartitions local{loop};
   Forwarder forwarder{loop, local, 1, "", {}};
-  Dispatcher dispatcher{loop, local, forwarder, formats, 20s};
+  Dispatcher dispatcher{loop, local, forwarder, 20s};
 
  private:
   Outcome execute(const op::Any& operation) {

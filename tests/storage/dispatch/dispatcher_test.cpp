@@ -37,12 +37,11 @@ class DispatcherTest : public testing::Test, gateway::Service {
   }
 
   const PartitionId partition_{"default", 0};
-  placement::FormatAgreement formats_;
   VirtualTime time_;
   VirtualLoop loop_{time_};
   LocalPartitions local_{loop_};
   Forwarder forwarder_{loop_, local_, 1, "", {}};
-  Dispatcher dispatcher_{loop_, local_, forwarder_, formats_, std::chrono::seconds(20)};
+  Dispatcher dispatcher_{loop_, local_, forwarder_, std::chrono::seconds(20)};
 };
 
 TEST_F(DispatcherTest, RepeatsACallWithAnUnknownOutcomeOnlyIfThatIsSafe) {

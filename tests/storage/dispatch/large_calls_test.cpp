@@ -86,7 +86,6 @@ class LargeCalls : public testing::TestWithParam<std::string>, gateway::Service 
   MonoTime caught_up_ = time.now();
   MonoTime busy_until_;
   int attempts_ = 0;
-  placement::FormatAgreement formats_;
   VirtualLoop loop_{time};
   LocalPartitions none_{loop_};
   LocalPartitions owned_{loop_};
@@ -94,7 +93,7 @@ class LargeCalls : public testing::TestWithParam<std::string>, gateway::Service 
   Forwarder owner_{loop_, owned_, 2, "s", std::bind_front(&LargeCalls::to_front, this)};
 
  protected:
-  Dispatcher dispatcher{loop_, none_, front_, formats_, 20s};
+  Dispatcher dispatcher{loop_, none_, front_, 20s};
 };
 
 INSTANTIATE_TEST_SUITE_P(Queues, LargeCalls, testing::Values("q", "q.fifo"));

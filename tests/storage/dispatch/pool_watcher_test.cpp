@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 class PoolWatcherTest : public testing::Test {
  protected:
   PoolWatcherTest() {
-    view.gateways = {{1, {}, queue::current_format}, other};
+    view.gateways = {{1, {}}, other};
     view.gateways_with_store = {other};
     view.partitions = {{0, 7, 9, 1500ms, other, ""}};
     view.renewals = {{1, 100}, {other.id, 100}};
@@ -28,7 +28,6 @@ class PoolWatcherTest : public testing::Test {
 
   const GatewayAddress other{2, {}};
   postgres::PoolView view;
-  placement::FormatAgreement formats;
   unsigned frames_sent = 0;
 
  private:
@@ -36,8 +35,8 @@ class PoolWatcherTest : public testing::Test {
   VirtualLoop loop_{time_};
   LocalPartitions local_{loop_};
   Forwarder forwarder_{loop_, local_, 1, "", [this](const auto&, const auto&) { ++frames_sent; }};
-  Dispatcher dispatcher_{loop_, local_, forwarder_, formats, 20s};
-  PoolWatcher watcher_{loop_, forwarder_.channel(), dispatcher_, formats, "default"};
+  Dispatcher dispatcher_{loop_, local_, forwarder_, 20s};
+  PoolWatcher watcher_{loop_, forwarder_.channel(), dispatcher_, "default"};
 };
 
 TEST_F(PoolWatcherTest, ContactsAGatewayOnlyOnceItsRowHasChanged) {
@@ -46,32 +45,6 @@ TEST_F(PoolWatcherTest, ContactsAGatewayOnlyOnceItsRowHasChanged) {
   ++view.renewals[other.id];
   poll_for(250ms);
   EXPECT_EQ(frames_sent, 1U);
-}
-
-TEST_F(PoolWatcherTest, TheFormatIsThatOfTheOldestGateway) {
-  EXPECT_EQ(formats.format(), queue::oldest_format);
-  poll_for(1s);
-  EXPECT_EQ(formats.format(), queue::oldest_format);
-
-  view.gateways.pop_back();  // as after a failover; it still owns the partition
-  poll_for(1min);
-  EXPECT_EQ(formats.format(), queue::oldest_format);
-
-  view.partitions.front().owner = {3, {}, queue::current_format + 1};
-  poll_for(9s);
-  EXPECT_EQ(formats.format(), queue::oldest_format);
-  poll_for(2s);
-  EXPECT_EQ(formats.format(), queue::current_format);
-
-  view.gateways.push_back(other);
-  poll_for(250ms);
-  EXPECT_EQ(formats.format(), queue::oldest_format);
-}
-
-TEST_F(PoolWatcherTest, TheOwnerInARestoredDumpDoesNotLowerTheFormat) {
-  view.gateways.pop_back();
-  poll_for(250ms);
-  EXPECT_EQ(formats.format(), queue::current_format);
 }
 
 }  // namespace

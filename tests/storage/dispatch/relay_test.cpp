@@ -69,12 +69,11 @@ class RelayTest : public testing::Test, public gateway::Service {
 
   const QueueName name{"region", "account", "q"};
   const std::string copy = with_later_field(op::Copy{.writes = {}, .handover = op::Handover{}});
-  placement::FormatAgreement formats;
   VirtualTime time;
   VirtualLoop loop{time};
   LocalPartitions local{loop};
   Forwarder forwarder{loop, local, 1, "", {}};
-  Dispatcher dispatcher{loop, local, forwarder, formats, 20s};
+  Dispatcher dispatcher{loop, local, forwarder, 20s};
   OnePartition directory;
   Locator locator{loop, dispatcher, directory};
 
@@ -109,16 +108,7 @@ TEST_F(RelayTest, TheMigratorPassesCopiesOnUnchanged) {
   EXPECT_EQ(received<op::Copy>(), copy);
 }
 
-TEST_F(RelayTest, AMigrationUsesTheOldestFormatWhileAnOldGatewayRuns) {
-  formats.saw(std::array{GatewayAddress{1, {}, queue::current_format}, GatewayAddress{2, {}}},
-              time.now());
-  migrate();
-  EXPECT_FALSE(received<op::Conclude>());
-  EXPECT_TRUE(received<op::EndArrival>());
-}
-
-TEST_F(RelayTest, AMigrationUsesTheCurrentFormatOnceAllCanReadIt) {
-  formats.saw(std::array{GatewayAddress{1, {}, queue::current_format}}, time.now());
+TEST_F(RelayTest, TheTargetOfAMigrationAsksTheSourceForItsDecision) {
   migrate();
   EXPECT_TRUE(received<op::Conclude>());
   EXPECT_FALSE(received<op::EndArrival>());

@@ -54,12 +54,11 @@ class RingDirectoryTest : public testing::Test, gateway::Service {
   GatewayAddress other_;
   std::uint64_t version_ = 0;
   Names listed_;
-  placement::FormatAgreement formats_;
   VirtualTime time_;
   VirtualLoop loop_{time_};
   LocalPartitions local_{loop_};
   Forwarder forwarder_{loop_, local_, 1, "", {}};
-  Dispatcher dispatcher_{loop_, local_, forwarder_, formats_, 20s};
+  Dispatcher dispatcher_{loop_, local_, forwarder_, 20s};
   RingDirectory directory_{loop_, local_, dispatcher_, placement::embedded_partition("a"), ""};
 };
 

@@ -28,26 +28,6 @@ TEST(QueueHost, AnswersWhenTheLogHasTheCommandAndNotBefore) {
   EXPECT_EQ(received->bodies(), Texts{"m"});
 }
 
-TEST(QueueHost, LogsNoCommandThatAnotherGatewayCouldNotRead) {
-  std::atomic<queue::FormatVersion> shared = queue::oldest_format;
-  QueueHostOptions options;
-  options.shared_format = &shared;
-  HostLoop loop(1, options);
-  loop.create_queue("q");
-  // All of today's commands have the oldest format, so only a still older reader lacks them.
-  --shared;
-  const auto refused = loop.send("q", "refused");
-  loop.settle();
-  EXPECT_TRUE(refused->refused());
-  ++shared;
-  loop.send("q", "logged");
-  loop.settle();
-  loop.restart();
-  const auto received = loop.receive("q");
-  loop.settle();
-  EXPECT_EQ(received->bodies(), Texts{"logged"});
-}
-
 TEST(QueueHost, AppliesWhatIsPersistedAsOneBatch) {
   HostLoop loop;
   loop.create_queue("q");

@@ -57,19 +57,6 @@ class Pools(PostgresCase):
         a.send("stale", "x")
         self.assertEqual(b.take_all("stale"), ["x"])
 
-    def test_gateways_agree_on_the_format_of_the_oldest(self):
-        a = self.start("a")
-        self.assertEqual(a.query("storage", "ls")["format"], 2)
-        # A gateway of 8ee1399 writes an address that ends before the format.
-        self.sql(r"insert into canopy.gateway (id, address, eligible, has_store, expires) values "
-                 r"(7, '\x0000000107', false, false, now() + interval '1h')")
-        self.wait(lambda: a.query("storage", "ls")["format"] == 1)
-        a.create("q")
-        a.send("q", "moved")
-        self.add_pool(a, "second")
-        a.cli("queue", "migrate", "q", "--to", "second")
-        self.assertEqual((a.where("q")["pool"], a.take_all("q")), ("second", ["moved"]))
-
     def test_an_embedded_queue_migrates_while_it_is_in_use(self):
         a = self.start("a", data=True, arguments=[])
         a.create("q.fifo")
