@@ -161,11 +161,7 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
                  ? "the gateway's index of subjects is full, so it cannot check the condition"
                  : "the durable group does not support this condition";
     case ErrorCause::old_gateway:
-      if (!detail.empty())
-        return detail +
-               " needs version 0.2.0 or later on every peer of the ring: upgrade the others first";
-      return "the durable group's gateway runs an earlier version without this operation: upgrade "
-             "it";
+      return "the durable group's gateway does not support this operation";
   }
   return text_of(error);
 }

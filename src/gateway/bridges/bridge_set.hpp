@@ -12,9 +12,8 @@
 
 namespace canopy::detail {
 
-// A bridge's filter is stored as the second line of its group's name. To a gateway of an earlier
-// version that is an invalid name, so it leaves the bridge idle instead of ignoring the filter.
-// The choice of message groups follows it.
+// A bridge's filter is stored as the second line of its group's name. The choice of message groups
+// follows it.
 inline GroupName bridge_source(GroupName group, const std::string& filter,
                                MessageGroups groups = MessageGroups::by_publisher) {
   if ((group.name + filter).find('\n') != std::string::npos)

@@ -12,8 +12,8 @@ namespace canopy::routing {
 struct GatewayNotice {
   GatewayAddress gateway;
   std::uint64_t version = 0;  // of its list of queues
-  std::string store = {};     // identifies its data directory; empty without one, and up to 0.2.0
-  bool is_temporary = false;  // it is transient or in an application; false up to 0.4.0
+  std::string store = {};     // identifies its data directory; empty without one
+  bool is_temporary = false;  // it is transient or in an application
 };
 struct MoveNotice {
   QueueName name;
@@ -22,11 +22,11 @@ struct MoveNotice {
 struct RemovalNotice {
   std::string pool;
 };
-// Gives up what was in a gateway's earlier data directories. Releases up to 0.3.0 ignore it.
+// Gives up what was in a gateway's earlier data directories.
 struct ForgetNotice {
   std::string pool;
 };
-// Releases up to 0.4.0 ignore the next three. In this one, a gateway stops with an empty store.
+// A gateway stops with an empty store.
 struct EmptyStopNotice {
   GatewayAddress gateway;
 };

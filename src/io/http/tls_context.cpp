@@ -30,7 +30,7 @@ void use_pem_file(const std::string& path, std::string_view expected, Use use) {
   } catch (const std::runtime_error& error) {
     damage = error.what();
   }
-  // Earlier releases served whatever OpenSSL could read of a damaged file.
+  // A damaged file is used, with a warning, if OpenSSL finds what it needs there.
   const std::string problem = text.empty() ? damage : use(text);
   ERR_clear_error();
   if (!problem.empty())

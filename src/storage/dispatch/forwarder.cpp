@@ -123,9 +123,7 @@ void Forwarder::deliver(GatewayId from, const Buffer& message, MonoTime sent_aft
     cancel_receive(from, id);
     if (cancellation->withdraws) take_back(from, id);
   } else if (std::holds_alternative<placement::UnknownCall>(content)) {
-    answer(from, id,
-           queue::unavailable_because(
-               "the owner runs an older version that does not support the call"));
+    answer(from, id, queue::unavailable_because("the owner does not support the call"));
   }
 }
 

@@ -13,7 +13,6 @@ std::string encode_call(std::uint64_t id, const queue::PartitionId& partition,
                         const queue::Caller& caller, const queue::Action& action,
                         std::optional<Duration> basis_age) {
   std::string bytes = queue::pack(Kind::call, id, partition, caller, action);
-  // Gateways of format 1 ignore what follows the action.
   if (basis_age) bytes += queue::pack(static_cast<std::uint64_t>(basis_age->count()));
   return bytes;
 }
@@ -66,9 +65,9 @@ Forwarded decode_forwarded(const Buffer& message) {
   if (read.ok()) return decoded;
   if (kind != Kind::result && kind != Kind::error) return {};
   // Repeating the call would bring the same answer, so this is not service_unavailable.
-  decoded.content.emplace<queue::Outcome>(queue::Error{
-      queue::ErrorCode::internal_failure,
-      "The queue's owner runs a newer release, whose answer this gateway cannot read."});
+  decoded.content.emplace<queue::Outcome>(
+      queue::Error{queue::ErrorCode::internal_failure,
+                   "This gateway cannot read the answer of the queue's owner."});
   return decoded;
 }
 

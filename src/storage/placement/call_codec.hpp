@@ -19,10 +19,10 @@ struct GiveBack {
   std::vector<std::string> handles;
 };
 struct Cancel {
-  // An answer that was already sent will not be used. Releases up to ae117b8c ignore this.
+  // An answer that was already sent will not be used.
   bool withdraws = false;
 };
-struct UnknownCall {};  // of a later version
+struct UnknownCall {};  // one that cannot be read
 
 struct Forwarded {
   std::uint64_t id = 0;

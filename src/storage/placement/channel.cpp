@@ -24,9 +24,6 @@ constexpr std::size_t echo_from_bytes = std::size_t{1} << 20;
 constexpr std::size_t waiting_bytes_max = std::size_t{512} << 20;
 constexpr std::uint8_t first_frame = 1;
 constexpr std::uint8_t last_frame = 2;
-// Releases up to ae117b8c lack this flag. They may echo only with heartbeats, so they get no
-// window.
-constexpr std::uint8_t prompt_echoes = 4;
 
 }  // namespace
 
@@ -100,7 +97,7 @@ void Channel::send_waiting(GatewayId id, Remote& remote, MonoTime now) {
     if (now - batch.closed > echo_age_max || remote.waiting_bytes > waiting_bytes_max) {
       ++remote.sequence_out;  // the gap tells the receiver of the loss
     } else {
-      if (remote.echoes_promptly && remote.unacknowledged_bytes >= window_bytes) return;
+      if (remote.unacknowledged_bytes >= window_bytes) return;
       const auto data = std::string_view(batch.bytes).substr(batch.sent, frame_data_max);
       const bool is_first = batch.sent == 0;
       batch.sent += data.size();
@@ -134,7 +131,7 @@ void Channel::send_frame(GatewayId id, Remote& remote, MonoTime now, std::uint64
   frame.u64(++remote.sequence_out);
   frame.u64(static_cast<std::uint64_t>(now.time_since_epoch().count()));
   frame.u64(echo);
-  frame.u8(flags | prompt_echoes);
+  frame.u8(flags);
   frame.raw(data);
   send_(remote.peer, queue::buffer_from(with_mac(secret_, frame.take())));
 }
@@ -161,7 +158,6 @@ void Channel::receive(const Buffer& frame, MonoTime now) {
   for (auto& sent = remote.unacknowledged; !sent.empty() && sent.front().first <= echo;
        sent.pop_front())
     remote.unacknowledged_bytes -= sent.front().second;
-  remote.echoes_promptly = (flags & prompt_echoes) != 0;
   remote.unechoed_bytes += in.rest().size();
   send_waiting(sender, remote, now);
   if (first_contact || remote.unechoed_bytes >= echo_from_bytes)

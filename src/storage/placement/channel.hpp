@@ -87,8 +87,7 @@ class Channel {
     std::deque<std::pair<MonoTime, std::size_t>> unacknowledged;  // each frame's time and size
     std::size_t unacknowledged_bytes = 0;
     std::size_t unechoed_bytes = 0;  // received since the last frame with a current echo
-    bool echoes_promptly = false;
-    bool has_loss = false;  // not yet reported
+    bool has_loss = false;           // not yet reported
   };
 
   void send_batch(GatewayId id, Remote& remote, MonoTime now);

@@ -35,7 +35,7 @@ struct Aftermath {
 };
 
 Aftermath read_aftermath(Connection& connection, std::uint32_t partition, std::uint64_t epoch) {
-  // A database of an earlier release may lack the table, or the trigger that fills it.
+  // The table and its trigger are missing if add_safeguards() could not create them.
   const Rows trigger = connection.run(
       "SELECT FROM pg_trigger WHERE tgrelid = 'canopy.part'::regclass AND tgname = 'epoch_ended'");
   if (trigger.size() == 0) return {};

@@ -113,7 +113,7 @@ END $$)";
 constexpr const char* definition_table_script =
     R"(CREATE TABLE canopy.definition (id text COLLATE "C" PRIMARY KEY, data bytea NOT NULL))";
 
-// A trigger also records the claims of older gateways. See Auditor.
+// A trigger records the end of each epoch. See Auditor.
 constexpr const char* epoch_table_script = R"(
 CREATE TABLE canopy.epoch (
   part int, epoch bigint, tenure bigint, last bigint NOT NULL, halted boolean NOT NULL,

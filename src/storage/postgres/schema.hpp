@@ -19,7 +19,7 @@ PoolIdentity prepare_database(Database& database, std::uint32_t partitions, Dura
 // Checks the schema's version, the role's privileges and the server's durability settings.
 PoolIdentity check_schema(Connection& connection, Durability durability);
 
-// Adds the reserves and the record of epochs, which earlier releases neither create nor use.
+// Adds the reserves and the record of epochs if the database lacks them.
 // Returns why the role cannot; a pool works without them.
 std::string add_safeguards(Connection& connection);
 

@@ -51,7 +51,7 @@ std::string segment_name(std::uint64_t number);
 std::optional<std::uint64_t> segment_number(const std::string& name);
 
 // The name of an empty file records the number of the newest segment, whose loss nothing else would
-// reveal until the store has been flushed. Releases up to ae117b8c neither write nor update it.
+// reveal until the store has been flushed. A stored log may lack it, or have an outdated one.
 // Throws Damage if that segment and all later ones are missing from `names`.
 void require_newest_segment(const Disk& disk, const std::vector<std::string>& names);
 

@@ -97,7 +97,7 @@ struct ListQueues {
   std::optional<std::uint32_t> results_max;  // 1 to 1,000
   std::string next_token;
   bool containing_messages_only = false;  // an addition of Comcast's CMB
-  bool with_counts = false;               // for local callers; releases up to ae117b8c ignore it
+  bool with_counts = false;               // for local callers
 };
 struct ListQueuesResult {
   std::vector<QueueName> queues;  // by name
@@ -197,8 +197,7 @@ struct ReceiveMessage {
   std::optional<std::string> attempt_id;             // ReceiveRequestAttemptId
   std::vector<std::string> system_attribute_names;   // "All" for all
   std::vector<std::string> message_attribute_names;  // "All", ".*", "prefix.*"
-  // Set between gateways: the answer ends with the message that reaches this size. Releases up to
-  // ae117b8c ignore it.
+  // Set between gateways: the answer ends with the message that reaches this size.
   std::optional<std::uint64_t> bytes_max = {};
 };
 struct Message {

@@ -16,7 +16,7 @@ bool has_repeated_members(std::string_view text, const boost::json::object& pars
 using KeepsNulls = bool (*)(std::string_view path, const boost::json::object& object);
 
 // Removes the members that are null, as serialisers write those that are not set. Attributes are
-// stored in this form, which older gateways can read too. Returns the text unchanged if it has no
+// stored in this form. Returns the text unchanged if it has no
 // such member, repeats a member, or is no JSON object.
 std::string without_null_members(std::string text, KeepsNulls keeps = nullptr);
 

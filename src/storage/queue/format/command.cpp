@@ -39,7 +39,7 @@ void fields(auto& f, command::Remove& c) { f(c.queue, c.head, c.messages); }
 void fields(auto& f, command::SetVisibility& c) { f(c.queue, c.messages); }
 void fields(auto& f, command::NoteReceives& c) {
   f(c.queue, c.notes);
-  // The holds come last, where releases from 93d299f to ae117b8c ignore them.
+  // The holds come last, and a stored command may end before them.
   const bool held =
       std::ranges::any_of(c.notes, [](const auto& note) { return note.hold.until != 0; });
   for (command::ReceiveNote& note : c.notes) f.added(note.hold, held);

@@ -57,7 +57,7 @@ struct SetTags {
 
 // Earlier commands can change a queue between prepare and apply, so apply checks the limits again.
 // The command carries them because a replay under other settings must have the same outcome.
-// Commands written by 0.1.0 have none and are not checked.
+// Stored commands that have no limits are not checked.
 struct PolicyLimits {
   std::uint64_t bytes_max = 0;
   std::uint64_t statements_max = 0;
@@ -252,8 +252,7 @@ struct PartitionOp {
 };
 
 struct WriteRecords {
-  // With this number, which no queue has, the only change holds the partition's ClockRecord. Up to
-  // version 0.5.0, a gateway ignores that command, so it needs no new format version.
+  // With this number, which no queue has, the only change holds the partition's ClockRecord.
   static constexpr QueueNumber of_clock = 0;
 
   QueueNumber queue = 0;

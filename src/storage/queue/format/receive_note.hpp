@@ -1,8 +1,6 @@
 // The stored record of a standard message's receives:
 //
 //   varint count | zigzag first received | the fields of command::Hold, if it is in flight
-//
-// Releases from 93d299f to ae117b8c read the first two fields and ignore the rest.
 #pragma once
 
 #include <string>

@@ -45,13 +45,13 @@ Bridging::Record Bridging::decode(std::string_view bytes) {
   const bool known = read.in.u8() == bridge_version;
   read(record.generation, record.publishers);
   for_each_count([&](const char*, auto count) { read(record.counts.*count); });
-  // Records from earlier versions end here.
+  // A record without a position ends here.
   if (!read.finished()) read(record.position.epoch, record.position.sequence);
   if (!known || !read.in.finished()) damaged("bridge of a queue");
   return record;
 }
 
-// A gateway of 0.5.0 or earlier moves the position without the cursor, which is then out of date.
+// A stored cursor is out of date if the position has been moved without it.
 std::string Bridging::cursor_of(const Key& key, const Record& record) const {
   const auto bytes = state_.tx.get(keys::of(keys::multicasts, key.queue, key.group));
   if (!bytes) return {};

@@ -25,7 +25,7 @@ struct QueueSummary {
   std::uint64_t delayed = 0;
   std::uint64_t oldest_age_ms = 0;  // a lower bound if the queue has very many message groups
   std::string dead_letter_arn;      // empty without a redrive policy
-  // Messages since its partition loaded the queue; 0 from gateways of earlier versions.
+  // Messages since its partition loaded the queue.
   std::uint64_t sent = 0;
   std::uint64_t received = 0;
   std::uint64_t deleted = 0;

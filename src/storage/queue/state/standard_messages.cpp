@@ -335,7 +335,7 @@ HandleState StandardMessages::state_of(const store::Reader& reader, const Receip
   if (flight.state == State::removing) return HandleState::leaving;
   // While nobody holds the message, the handles of all its receives are alike.
   if (flight.state == State::returned) return HandleState::expired;
-  // A handle can be newer than an inherited hold, which releases up to ae117b8c do not honour.
+  // A handle can be newer than an inherited hold.
   const std::uint64_t held_in = flight.term != 0 ? flight.term : term;
   const bool current = handle.term == held_in ? handle.receive == flight.receive
                                               : handle.term > held_in && handle.term <= term;
