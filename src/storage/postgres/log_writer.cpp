@@ -9,6 +9,7 @@
 #include "io/clock.hpp"
 #include "io/log.hpp"
 #include "storage/postgres/partition_log.hpp"
+#include "storage/postgres/schema.hpp"
 
 namespace canopy::postgres {
 
@@ -59,7 +60,7 @@ std::uint64_t random_token() {
 }  // namespace
 
 std::string client_name(placement::GatewayId gateway) {
-  return fmt::format("canopy {:x}", gateway);
+  return fmt::format("canopy v{} {:x}", schema_version, gateway);
 }
 
 void LogWriter::prove(Connection& connection) {

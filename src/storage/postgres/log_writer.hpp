@@ -11,7 +11,7 @@
 
 namespace canopy::postgres {
 
-// The application_name of a gateway's connections.
+// The application_name of a gateway's connections. upgrade_schema() relies on the version in it.
 std::string client_name(placement::GatewayId gateway);
 
 class LogWriter {

@@ -103,6 +103,7 @@ void Pool::run() {
 void Pool::examine(Connection& connection) {
   if (check_schema(connection, options_.durability).uuid != options_.uuid)
     throw Error("the database has been replaced by another one: check the hosts in its URL");
+  upgrade_schema(connection);
   writer_.prove(connection);
 }
 

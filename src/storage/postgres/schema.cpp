@@ -6,9 +6,9 @@ namespace canopy::postgres {
 
 namespace {
 
-constexpr std::uint64_t schema_version = 1;
 constexpr std::uint32_t default_partitions = 8;
 
+static_assert(schema_version == 2, "schema_script stores this number");
 constexpr const char* schema_script = R"(
 DO $$ BEGIN
   IF to_regnamespace('canopy') IS NULL THEN CREATE SCHEMA canopy; END IF;
@@ -16,7 +16,7 @@ END $$;
 
 CREATE TABLE canopy.meta (uuid text PRIMARY KEY, format int NOT NULL, secret text NOT NULL);
 INSERT INTO canopy.meta
-VALUES (gen_random_uuid(), 1, gen_random_uuid()::text || gen_random_uuid()::text);
+VALUES (gen_random_uuid(), 2, gen_random_uuid()::text || gen_random_uuid()::text);
 
 CREATE UNLOGGED TABLE canopy.gateway (
   id bigint PRIMARY KEY, address bytea NOT NULL, eligible boolean NOT NULL,
@@ -148,15 +148,19 @@ bool has_table(Connection& connection, const std::string& name) {
              .size() > 0;
 }
 
+std::uint64_t stored_version(Connection& connection) {
+  return connection.run("SELECT format FROM canopy.meta").number(0, 0);
+}
+
 }  // namespace
 
 PoolIdentity check_schema(Connection& connection, Durability durability) {
   check_durability(connection, durability);
-  if (const std::uint64_t found = connection.run("SELECT format FROM canopy.meta").number(0, 0);
-      found != schema_version)
-    throw SetupError(fmt::format(
-        "the database has schema version {}, but this release supports version {}: upgrade Canopy",
-        found, schema_version));
+  if (const std::uint64_t found = stored_version(connection); found > schema_version)
+    throw SetupError(
+        fmt::format("the database has schema version {}, but this gateway uses version {}: upgrade "
+                    "this gateway",
+                    found, schema_version));
   const Rows missing = connection.run(R"(
     SELECT current_user::text, privilege, name
     FROM unnest(ARRAY['gateway', 'part', 'log', 'file', 'chunk', 'pool', 'tenant', 'entry',
@@ -170,6 +174,31 @@ PoolIdentity check_schema(Connection& connection, Durability durability) {
   const Rows meta =
       connection.run("SELECT uuid, secret, (SELECT count(*) FROM canopy.part) FROM canopy.meta");
   return {meta.text(0, 0), meta.text(0, 1), static_cast<std::uint32_t>(meta.number(0, 2))};
+}
+
+// Version 1 has the same tables. Its gateways read the version whenever they connect to a pool, and
+// then keep that session for as long as they use the pool. While the table is locked, each of them
+// is therefore either visible as a session, or will read the new version and stay out.
+void upgrade_schema(Connection& connection) {
+  if (stored_version(connection) >= schema_version) return;
+  try {
+    connection.run_script("BEGIN; LOCK TABLE canopy.meta");
+  } catch (const SetupError& error) {
+    throw SetupError(fmt::format(
+        "cannot upgrade the schema canopy, which needs the UPDATE privilege on canopy.meta: {}",
+        error.what()));
+  }
+  const Rows clients = connection.run(R"(
+    SELECT coalesce(host(client_addr), 'an unknown address') FROM pg_stat_activity
+    WHERE datname = current_database() AND application_name ~ '^canopy [0-9a-f]{8,}( |$)'
+    ORDER BY 1)");
+  if (clients.size() > 0)
+    throw Error(fmt::format(
+        "cannot upgrade the database to schema version {} while a gateway that uses version 1 is "
+        "connected from {}: stop that gateway and upgrade it",
+        schema_version, clients.view(0, 0)));
+  connection.run("UPDATE canopy.meta SET format = greatest(format, $1::int)", {schema_version});
+  connection.run_script("COMMIT");
 }
 
 namespace {
@@ -194,6 +223,7 @@ PoolIdentity create_schema(Connection& connection, std::uint32_t partitions,
     identity.partitions = partitions;
   }
   connection.run_script("COMMIT");
+  upgrade_schema(connection);
   return identity;
 }
 

@@ -39,8 +39,9 @@ class Serving(PostgresCase):
             self.assertIn(cause, self.refusal(wrong, lax))
         self.start("a").stop()
         self.assertIn("permission denied", self.refusal(url(self.database, "guest:hunter2"), lax))
-        self.sql("update canopy.meta set format = 2")
-        self.assertIn("schema version 2", self.refusal(url(self.database), lax))
+        self.sql("update canopy.meta set format = 3")
+        self.assertIn("schema version 3, but this gateway uses version 2: upgrade this gateway",
+                      self.refusal(url(self.database), lax))
         printed = subprocess.check_output(
             [BIN / "canopyd", "--gateway", "127.0.0.1:0", "--allow-anonymous", "--storage",
              url(user="guest:hunter2"), "--check-config"], text=True)
