@@ -31,22 +31,8 @@ Offer* find_copy(std::vector<Offer>& sorted, const Offer& offer) {
 
 using OfferList = google::protobuf::RepeatedPtrField<Offer>;
 
-// Version 0.4.0 reads only `first`, which has a large offer without its tags.
-void split_offers(const std::vector<Offer>& all, OfferList& first, OfferList& more) {
-  for (const Offer& offer : all) {
-    const bool is_large = offer.ByteSizeLong() > untagged_offer_bytes_max;
-    const bool has_room = std::cmp_less(first.size(), recent_offers_max);
-    if (is_large || !has_room) *more.Add() = offer;
-    if (!has_room) continue;
-    Offer& added = *first.Add() = offer;
-    if (!is_large) continue;
-    added.clear_name_tags();
-    added.clear_tree_tags();
-    added.clear_withdrawn_tags();
-  }
-}
-
-// Undoes that.
+// A stored catalog may continue a list in a second field, which also has the complete copies of
+// large offers. This moves everything to the first field.
 std::vector<Offer> join_offers(OfferList& first, const OfferList& more) {
   std::vector<Offer> all(more.begin(), more.end());
   all.insert(all.end(), first.begin(), first.end());
@@ -268,8 +254,9 @@ Announcement Catalog::read(std::string_view payload) {
   if (std::erase_if(offers_, [&](const Offer& each) { return find_copy(earlier, each); }) != 0)
     settle();
   add_earlier(earlier);
-  if (!parsed->knows_more()) parsed->set_dropped_order(parsed->omitted_order());
-  // A receiver may have restored what a sender of 0.4.0 had left out.
+  if (parsed->omitted_order() != 0 && !parsed->knows_more())
+    parsed->set_dropped_order(parsed->omitted_order());
+  // A receiver may have restored an offer that was dropped.
   for (const std::uint64_t order : {std::exchange(dropped_order_, 0), parsed->dropped_order()})
     if (std::ranges::count(offers_, order, &Offer::order) == 0 &&
         std::ranges::count(earlier_, order, &Offer::order) == 0)
@@ -279,10 +266,7 @@ Announcement Catalog::read(std::string_view payload) {
 
 std::vector<Offer> Catalog::trim(std::size_t bytes_max) {
   constexpr std::size_t header_bytes = 64;
-  const auto size_of = [](const Offer& offer) {
-    const std::size_t size = offer.ByteSizeLong() + 4;
-    return size + (size > untagged_offer_bytes_max ? untagged_offer_bytes_max : 0);
-  };
+  const auto size_of = [](const Offer& offer) { return offer.ByteSizeLong() + 4; };
   std::size_t bytes = header_bytes;
   for (const auto* list : {&offers_, &earlier_})
     for (const Offer& offer : *list) bytes += size_of(offer);
@@ -312,13 +296,10 @@ std::vector<Offer> Catalog::trim(std::size_t bytes_max) {
 std::string Catalog::announcement(const std::string& from) const {
   Announcement message;
   message.set_from(from);
-  message.set_knows_more(true);
   message.set_dropped_order(dropped_order_);
-  message.set_omitted_order(offers_.size() > recent_offers_max ? offers_[recent_offers_max].order()
-                                                               : dropped_order_);
   message.set_without_history(without_history_);
-  split_offers(offers_, *message.mutable_offers(), *message.mutable_more_offers());
-  split_offers(earlier_, *message.mutable_earlier(), *message.mutable_more_earlier());
+  message.mutable_offers()->Assign(offers_.begin(), offers_.end());
+  message.mutable_earlier()->Assign(earlier_.begin(), earlier_.end());
   return std::string(announcement_prefix) + message.SerializeAsString();
 }
 
@@ -348,7 +329,7 @@ bool Catalog::knows_more_than(const Announcement& heard) const {
     for (const Offer& offer : *list) listed[offer.public_key()] = &offer;
   const auto adds_to_it = [&](const Offer& own) {
     const Offer* copy = listed[own.public_key()];
-    // A sender of 0.3.0 leaves out the earlier versions.
+    // A sender that could not read the catalog lists no earlier versions.
     if (copy == nullptr)
       return was_delivered(own) && (heard.earlier().empty() || by_id_.contains(transfer_id(own)));
     return (was_delivered(own) && own.stage() > copy->stage()) ||

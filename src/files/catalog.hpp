@@ -12,8 +12,7 @@
 namespace canopy::files {
 
 inline constexpr std::size_t offers_max = 1000;
-// Versions up to 0.4.0 list this many. An unfinished transfer is forgotten after as many newer
-// ones.
+// An unfinished transfer is forgotten after this many newer ones.
 inline constexpr std::size_t recent_offers_max = 32;
 inline constexpr std::size_t block_bytes_max = std::size_t{512} << 10;
 
@@ -54,7 +53,7 @@ class Catalog {
   // Ignores invalid offers. Returns those that are no longer among offers().
   std::vector<Offer> merge(std::span<const Offer> heard);
   std::vector<Offer> merge(const Offer& offer) { return merge({&offer, 1}); }
-  // Merges an announcement, and returns it with all its offers in the first two lists. Any other
+  // Merges an announcement, and returns it with all its offers in `offers` and `earlier`. Any other
   // payload counts as an empty one.
   Announcement read(std::string_view payload);
   // Makes it fit an announcement. Returns the offers that hosts still needed, which go last.

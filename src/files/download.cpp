@@ -332,7 +332,6 @@ void Download::report() {
   next.set_receiver(env_.here.host + '/' + context_.destination->identity());
   next.set_host(env_.here.host);
   next.set_machine(env_.here.machine);
-  next.set_knows_inherited(true);
   next.set_attempt(attempt_);
   next.set_number(reported_.number() + 1);
   next.set_problem(abridged(tells_command ? context_.commands.problem(id) : problem_));

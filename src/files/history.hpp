@@ -32,8 +32,8 @@ bool is_same_tree(const Offer& offer, const Offer& other, std::string_view tag);
 const Offer* version_at(std::span<const Offer> versions, std::string_view tag,
                         std::uint64_t order = UINT64_MAX);
 
-// Whether a plain send is known to lack files of the trees that it adds to. Senders up to 0.4.0 do
-// not say so, but the numbers of files show it.
+// Whether a plain send is known to lack files of the trees that it adds to. A stored offer may not
+// say so, and then the numbers of files show it.
 bool is_partial(std::span<const Offer> versions, const Offer& offer);
 
 // The content hashes of the versions that a host needs for the latest `limit(tag)` different trees

@@ -147,7 +147,7 @@ void Listing::append(std::string& encoded, const ListedEntry& entry) {
 std::string Listing::encode(const TreeOptions& options) {
   ListedEntry entry;
   entry.set_kind(ListedEntry::OPTIONS);
-  // Release 97d2126f reports that this name "is not a file, a directory or a link".
+  // Nothing reads this name, but it is part of the hashes that identify stored versions.
   entry.set_name("upgrade canopy on this host: an option of the sender");
   for (std::size_t bit = 0; bit < option_bits.size(); ++bit)
     if (options.*option_bits.at(bit)) entry.set_mode(entry.mode() | 1U << bit);

@@ -139,7 +139,7 @@ void Receiver::plan_restoration(const Announcement& heard) {
   // Only a list that is plainly behind is answered, so receivers cannot keep answering each other.
   if (catalog_.offers().empty() || !catalog_.knows_more_than(heard)) {
     restore_at_ = never;
-  } else if (is_first || !heard.knows_more() || !heard.from().empty() || !has_list_ ||
+  } else if (is_first || !heard.from().empty() || !has_list_ ||
              is_newer(catalog_.offers().at(0), heard.offers(0))) {
     const std::chrono::milliseconds delay(4 * static_cast<std::uint8_t>(env_.random_bytes(1)[0]));
     restore_at_ = std::min(restore_at_, env_.now() + delay);
@@ -168,7 +168,7 @@ void Receiver::on_announcement(std::string_view payload) {
   has_heard_ = true;
   sweep_at_ = std::min(sweep_at_, env_.now() + maintenance_interval);
   warn_of_gap(heard, known_order);
-  // A sender of 0.4.0 shortens the list, and a receiver that has all of it then restores it.
+  // Another receiver may restore the offers that were dropped.
   if (catalog_.dropped_order() > known_order) trusts_list_at_ = env_.now() + restoration_time;
   plan_restoration(heard);
   forget_unused_receipts();

@@ -60,12 +60,9 @@ Auditor::Handlers StatusService::audit_handlers(Audit audit) {
 bool StatusService::on_inquiry(const Buffer& payload, const Respond& respond) {
   if (!respond) return false;
   const Inquiry inquiry = parse_as<Inquiry>(payload.view()).value_or(Inquiry());
-  const bool verify = inquiry.verify();
-  (verify ? contents_ : sizes_)
+  (inquiry.verify() ? contents_ : sizes_)
       .ask(inquiry.nonce().substr(0, inquiry_nonce_bytes_max),
-           [this, respond, verify](bool is_finished) {
-             respond(inventory(!is_finished, is_finished && verify));
-           });
+           [this, respond](bool is_finished) { respond(inventory(!is_finished)); });
   return true;
 }
 
@@ -88,14 +85,12 @@ std::string StatusService::outdated_name(const Download& download) const {
   return {};
 }
 
-Buffer StatusService::inventory(bool checking, bool verified) const {
+Buffer StatusService::inventory(bool checking) const {
   Env& env = context_.env;
   Inventory reply;
   reply.set_host(env.here.host);
   reply.set_machine(env.here.machine);
   reply.set_checking(checking);
-  reply.set_verified(verified);
-  reply.set_keeps_changes(true);
   const auto is_too_large = [&] { return reply.ByteSizeLong() > env.here.payload_bytes_max; };
   for (const auto& [id, download] : downloads_) {
     FileTransfer transfer = download.status();

@@ -27,7 +27,7 @@ class StatusService {
   Auditor::Handlers audit_handlers(Audit audit);
   bool on_inquiry(const Buffer& payload, const Respond& respond);
   std::string outdated_name(const Download& download) const;
-  Buffer inventory(bool checking, bool verified) const;
+  Buffer inventory(bool checking) const;
 
   const Download::Context& context_;
   const Catalog& catalog_;

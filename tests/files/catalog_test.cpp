@@ -54,7 +54,25 @@ TEST(FileCatalog, ListsTheLatestTransferOfEveryNameWhateverTheOrderOfArrival) {
   }
 }
 
-TEST(FileCatalog, TheHotfixesOfAnOlderSenderAreKnownByTheirFewerFiles) {
+TEST(FileCatalog, ReadsAStoredCatalogWhoseListContinuesInASecondField) {
+  Random random(1);
+  const Offer large = delivered_offer(random, 3, {"a", "b"});
+  Announcement stored;
+  *stored.add_more_offers() = *stored.add_offers() = large;
+  stored.mutable_offers(0)->clear_name_tags();
+  *stored.add_more_offers() = delivered_offer(random, 2, {"c"});
+  stored.set_omitted_order(2);
+  stored.set_dropped_order(1);
+  stored.set_knows_more(true);
+  Catalog catalog;
+  catalog.read("canopy-files 1\n" + stored.SerializeAsString());
+  Catalog next;
+  EXPECT_EQ(next.read(catalog.announcement({})).offers_size(), 2);
+  for (const char* name : {"a", "b", "c"}) EXPECT_NE(next.latest(tag_of(name)), nullptr) << name;
+  EXPECT_EQ(next.dropped_order(), 1U);
+}
+
+TEST(FileCatalog, StoredHotfixesAreKnownByTheirFewerFiles) {
   Random random(1);
   std::vector<Offer> versions;
   for (const auto& [files, partial] :

@@ -200,11 +200,9 @@ TEST(Distribution, ANewHostIsNotCurrentBeforeAShortenedListIsRestored) {
     const FileSet all{{"a", "1"}, {"b", "2"}};
     for (const auto& file : all) fleet.finish(fleet.send({file}));
 
-    // A sender of 0.4.0 leaves out the oldest transfers in this way.
     Announcement shortened = Catalog().read(fleet.last["g"].view());
-    shortened.set_omitted_order(shortened.offers(1).order());
+    shortened.set_dropped_order(shortened.offers(1).order());
     shortened.mutable_offers()->RemoveLast();
-    shortened.clear_knows_more();
     fleet.last["g"] = Buffer::copy_of("canopy-files 1\n" + shortened.SerializeAsString());
     for (const Interest& member : fleet.members_of("g"))
       member.on_message(fleet.last["g"], nullptr);

@@ -119,12 +119,10 @@ std::vector<FileTransfer> DryRun::transfers() const {
   transfer.version = version_;
   transfer.changes = changes_;
   if (!hosts_) return {transfer};
-  for (const Inventory& each : hosts_->inventories()) {
-    const char* risk =
-        options_.discard_changes ? "a dry run does not list what --discard-changes removes" : "";
-    if (!each.keeps_changes()) risk = "it needs an upgrade to keep its own files in place";
+  const char* risk =
+      options_.discard_changes ? "a dry run does not list what --discard-changes removes" : "";
+  for (const Inventory& each : hosts_->inventories())
     transfer.receivers.push_back({each.host(), TransferState::waiting, 0, risk, each.machine()});
-  }
   return {transfer};
 }
 

@@ -39,8 +39,7 @@ Inheritance::Inheritance(Env& env, const Catalog& catalog, const Offer& offer,
 }
 
 Inheritance::Result Inheritance::result(const std::shared_ptr<Source>& source,
-                                        std::vector<std::string> excluded,
-                                        bool has_old_receivers) const {
+                                        std::vector<std::string> excluded) const {
   const Offer* newest = previous_->newest();
   const bool lacks_base =
       newest != nullptr && newest->lacks_base() && previous_->unknown_files() != 0;
@@ -62,14 +61,7 @@ Inheritance::Result Inheritance::result(const std::shared_ptr<Source>& source,
         "new hosts may lack earlier files, because no running receiver keeps the version that had "
         "them: send the whole directory";
   }
-  if (!trees.inherits() && (!trees.has_replacement() || has_old_receivers)) {
-    if (trees.has_replacement()) found.is_whole = false;
-    return found;
-  }
-  if (has_old_receivers)
-    return {.warning =
-                "hosts that lack earlier transfers get only the files of this one, because "
-                "some receivers need an upgrade"};
+  if (!trees.inherits() && !trees.has_replacement()) return found;
   std::ranges::transform(excluded, excluded.begin(), normalize_pattern);
   trees.exclude(excluded);
   found.content = trees.content(source);

@@ -19,10 +19,8 @@ class Inheritance {
 
   // Returns whether the result is ready.
   bool advance() { return previous_->advance(); }
-  // Receivers of 0.4.0 would overwrite inherited files, so with them nothing is inherited. Throws
-  // FileError if it cannot get a previous tree.
-  Result result(const std::shared_ptr<Source>& source, std::vector<std::string> excluded,
-                bool has_old_receivers) const;
+  // Throws FileError if it cannot get a previous tree.
+  Result result(const std::shared_ptr<Source>& source, std::vector<std::string> excluded) const;
 
  private:
   Env& env_;

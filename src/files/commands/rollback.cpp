@@ -68,7 +68,7 @@ Rollback choose_rollback(const std::vector<Offer>& versions, const std::string& 
       named != versions.end()) {
     if (named->content_hash().empty() || !stands(*named))
       throw FileError(fmt::format(
-          "transfer {} has reached no host, or was sent with an earlier release", wanted));
+          "transfer {} has reached no host, or the group does not know its contents", wanted));
     const bool is_original = named->back_to() == before_first_transfer;
     return rollback_to(versions, tags_of(*named), is_original ? named->back_to() : named->order());
   }

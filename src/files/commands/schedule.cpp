@@ -228,11 +228,6 @@ bool Schedule::has_whole_copy() const {
   });
 }
 
-bool Schedule::has_old_receivers() const {
-  return std::ranges::any_of(followers_,
-                             [](auto& each) { return !each.second.report.knows_inherited(); });
-}
-
 std::vector<std::string> Schedule::shortfalls() const {
   std::vector<std::string> all;
   // Hosts with the same text share a warning. The keys are its singular and its plural.

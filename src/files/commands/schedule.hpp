@@ -35,7 +35,6 @@ class Schedule {
   bool has_served_one() const;
   // Whether some receiver has reported that it has every block.
   bool has_whole_copy() const;
-  bool has_old_receivers() const;  // which do not know inherited entries
   // One text for each receiver that has the files that were sent, but not the whole trees.
   std::vector<std::string> shortfalls() const;
   std::vector<ReceiverStatus> receivers(MonoTime now) const;

@@ -297,22 +297,12 @@ bool Sender::has_gathered() const {
 // Returns whether the offer can go out as it is. The previous trees come from the receivers, which
 // may have started only after the first announcement.
 bool Sender::inherit() {
-  // Receivers of 0.4.0 would overwrite their own data with what an activation has for new hosts.
-  if (content_.version && schedule_->has_old_receivers() &&
-      std::ranges::any_of(manifest_->listing().entries,
-                          [](const Entry& each) { return each.unchecked; })) {
-    Content content = content_;
-    content.version = without_unchecked(*content_.version);
-    reissue(std::move(content));
-    return false;
-  }
   if (offer_.whole() || given_up_ || !knows_history_) return true;
   if (!inheritance_) inheritance_.emplace(env_, catalog_, offer_, manifest_);
   if (!inheritance_->advance()) return false;
   Inheritance::Result found;
-  const Problem problem = attempt([&] {
-    found = inheritance_->result(content_.source, options_.exclude, schedule_->has_old_receivers());
-  });
+  const Problem problem =
+      attempt([&] { found = inheritance_->result(content_.source, options_.exclude); });
   inheritance_.reset();
   if (problem) {
     stop(problem);

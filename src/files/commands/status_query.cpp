@@ -103,8 +103,6 @@ ReceiverStatus StatusQuery::describe_item(const Inventory& inventory,
     status.problem = "it lacks the earlier files that other hosts have: send the whole directory";
   else if (inventory.checking())
     status.problem = "it has not finished checking its files";
-  else if (inquiry_.verify() && !inventory.verified())
-    status.problem = "it cannot verify its files: upgrade canopy there";
   return status;
 }
 

@@ -1,5 +1,5 @@
-// Fetches the trees that names had at given points of their histories. A version that is not whole,
-// such as a plain send of 0.4.0, is laid over the versions before it that hosts still keep.
+// Fetches the trees that names had at given points of their histories. A version that is not whole
+// is laid over the versions before it that hosts still keep.
 #pragma once
 
 #include "files/commands/trees.hpp"

@@ -98,22 +98,6 @@ std::string tree_tags_of(const Manifest& manifest) {
   return tags + tag_of(tree);
 }
 
-std::shared_ptr<const Manifest> without_unchecked(const Manifest& manifest) {
-  const Listing& listing = manifest.listing();
-  std::string encoded = Listing::encode(listing.options);
-  std::string hashes;
-  std::size_t omitted_end = 0;
-  for_each_listed(manifest, [&](const ListedEntry& listed, std::size_t index) {
-    if (index >= omitted_end && listed.unchecked()) omitted_end = listing.entries[index].end;
-    if (index < omitted_end) return;
-    Listing::append(encoded, listed);
-    hashes += block_hashes_of(manifest, index);
-  });
-  Offer version = manifest.offer();
-  describe_listing(version, Listing::parse(encoded, listing.block_bytes), encoded.size());
-  return std::make_shared<Manifest>(std::move(version), encoded + hashes);
-}
-
 Trees::Nodes::iterator Trees::end_of_subtree(Nodes::iterator node) {
   return nodes_.lower_bound(node->first + '\1');
 }

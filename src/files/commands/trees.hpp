@@ -7,8 +7,6 @@ namespace canopy::files {
 
 // The value of Offer::tree_tags for a complete manifest.
 std::string tree_tags_of(const Manifest& manifest);
-// A complete manifest without its unchecked entries.
-std::shared_ptr<const Manifest> without_unchecked(const Manifest& manifest);
 
 class Trees {
  public:
