@@ -190,10 +190,6 @@ void Bridges::join_stand_in(const BridgePtr& bridge) {
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
                if (one->stage >= Bridge::Stage::flushing) return;
-               // The daemon of a client may be too old for a stand-in.
-               if (error == errc::unsupported &&
-                   std::exchange(one->start, Bridge::Start::now) != Bridge::Start::now)
-                 self.missed(*one, 0, LossCause::unknown);
                if (error) return self.later(one, one->join_timer, join_pause, &Bridges::join);
                one->stand_in = std::move(subscription);
                self.join(one);

@@ -190,10 +190,8 @@ Survey decode_survey(const ExtensionResult& result) {
       Unpacker record(in.text());
       QueueSummary summary;
       record(summary.name.region, summary.name.account, summary.name.name, summary.visible,
-             summary.in_flight, summary.delayed, summary.oldest_age_ms, summary.dead_letter_arn);
-      for (std::uint64_t* count :
-           {&summary.sent, &summary.received, &summary.deleted, &summary.activity})
-        record.added(*count);
+             summary.in_flight, summary.delayed, summary.oldest_age_ms, summary.dead_letter_arn,
+             summary.sent, summary.received, summary.deleted, summary.activity);
       survey.complete &= record.ok();
       if (record.ok()) survey.queues.push_back(std::move(summary));
     }
