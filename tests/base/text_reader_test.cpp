@@ -11,6 +11,14 @@
 namespace canopy {
 namespace {
 
+TEST(TextReader, NamesTheFirstByteThatIsNotUtf8Text) {
+  EXPECT_EQ(encoding_problem(""), "");
+  EXPECT_EQ(encoding_problem("\ufeffcaf\u00e9\r\n\U0001f600"), "");
+  EXPECT_EQ(encoding_problem("a\r\ncaf\xe9"), "line 2, column 4: not UTF-8 text");
+  // UTF-16 without a byte order mark differs from UTF-8 only by its NUL bytes.
+  EXPECT_EQ(encoding_problem({"a\0b\0", 4}), "line 1, column 2: not UTF-8 text");
+}
+
 TEST(TextReader, FindsTheSameLinesHoweverTheyWereSaved) {
   const std::array<std::string, 4> blanks{"", " ", "\t ", "\u00a0"};
   const std::array<std::string, 3> ends{"\n", "\r\n", "\r"};

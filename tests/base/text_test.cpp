@@ -40,6 +40,8 @@ TEST(Text, ANameHasOneTo255Bytes) {
 
 TEST(Text, WritesBytesAsLowerCaseHexadecimal) {
   EXPECT_EQ(to_hex(std::string_view("\x00\xff\x1a", 3)), "00ff1a");
+  EXPECT_EQ(from_hex("00fF1A"), std::string("\x00\xff\x1a", 3));
+  for (const char* wrong : {"0", "0g", "+1", " 1"}) EXPECT_FALSE(from_hex(wrong)) << wrong;
   EXPECT_EQ(to_hex(""), "");
 }
 
