@@ -148,7 +148,7 @@ TEST(CallCodec, AnAnswerOfAnUnknownKindBecomesAnErrorThatIsNotRetried) {
   EXPECT_EQ(decoded.id, 7U);
   const queue::Error error = std::get<queue::Outcome>(decoded.content).error();
   EXPECT_EQ(error.code, queue::ErrorCode::internal_failure);
-  EXPECT_NE(error.message.find("newer release"), std::string::npos);
+  EXPECT_NE(error.message.find("cannot read"), std::string::npos);
 }
 
 TEST(CallCodec, WhateverDecodesSurvivesARoundTrip) {
