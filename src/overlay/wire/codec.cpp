@@ -15,7 +15,6 @@
 #include "overlay.pb.h"
 #include "overlay/wire/codec_fields.hpp"
 #include "overlay/wire/kinds.hpp"
-#include "overlay/wire/plain_codec.hpp"
 #include "overlay/wire/proto_frame.hpp"
 
 namespace canopy::wire {
@@ -177,7 +176,6 @@ void from_proto(Reader& reader, Relay& to, const overlay::Relay& from) {
 
 boost::system::result<EncodedFrame> encode_frame(const Message& message, const PeerTable& peers,
                                                  SendDictionary* groups, std::size_t max_frame) {
-  if (auto plain = encode_plain(message, peers, groups, max_frame)) return std::move(*plain);
   Writer writer(peers, groups);
   EncodedFrame frame;
   visit(
@@ -209,8 +207,7 @@ boost::system::result<EncodedFrame> encode(const Message& message, const PeerTab
 
 Decoded<std::optional<Message>> decode(const Frame& frame, PeerTable& peers,
                                        ReceiveDictionary& groups) {
-  std::optional<Message> message = decode_plain(frame, peers, groups);
-  if (message) return message;
+  std::optional<Message> message;
   Reader reader(peers, &groups, frame.body);
   const std::string_view name = decode_kind<Message>(frame.kind, frame.header, reader, message);
   if (!reader.problem().empty()) {
