@@ -155,7 +155,7 @@ Front::Taken Front::take_query(Incoming& in) {
   const auto* node = parameters.root().child("Action");
   if (!node || !node->value) {
     if (is_for_others(request)) return fail(Protocol::query, other_service());
-    const std::string_view problem = encoding_problem(request.body);
+    const std::string problem = encoding_problem(request.body);
     if (problem.empty()) return fail(Protocol::query, unknown_operation());
     return fail(protocol, failure(queue::ErrorCode::invalid_parameter_value,
                                   fmt::format("The request cannot be read: {}.", problem)));
@@ -231,12 +231,7 @@ Answer Front::finish(const Reply& reply, const queue::Outcome& outcome) {
   // A peek answers in the shape of a receive, which is what its callers read.
   std::string_view action = action_names[reply.action];
   if (action == "PeekMessage") action = "ReceiveMessage";
-  if (!shared_.service.has_oldest_gateways())
-    return write_result(reply.protocol, action, *outcome, reply.place, request_id());
-  // The client may take a URL to any gateway of the cluster.
-  Place place = reply.place;
-  place.long_urls = true;
-  return write_result(reply.protocol, action, *outcome, place, request_id());
+  return write_result(reply.protocol, action, *outcome, reply.place, request_id());
 }
 
 void Front::log_refusal(const Reply& reply, const queue::Error& error) {

@@ -43,7 +43,7 @@ class Configuration(unittest.TestCase):
         self.assertEqual(list(self.folder.iterdir()), [self.file])
         self.file.write_text("leaf-set = 8\n", encoding="utf-16")
         self.check(status=2, CANOPY_CONFIG="file")
-        self.assertRegex(self.errors, "CANOPY_CONFIG.*UTF-16")
+        self.assertRegex(self.errors, "CANOPY_CONFIG.*line 1, column 1: not UTF-8 text")
 
     def test_an_existing_directory_named_tilde_stays_in_use(self):
         (self.folder / "~/canopy").mkdir(parents=True)
@@ -128,7 +128,7 @@ class Commands(DaemonCase):
         self.output("queue", "send", "crlf", "--lines", data=BOM + b"a\r\n\r\nb\rc \r\n")
         self.assertEqual(self.bodies("crlf"), ["a", "b\rc "])
         self.output("queue", "send", "crlf", "--lines", data="a\n".encode("utf-16"), status=1)
-        self.assertIn("line 1: the text is UTF-16", self.complaint)
+        self.assertIn("line 1 is not UTF-8", self.complaint)
 
     def test_a_failed_send_can_be_resumed(self):
         lines = [b"\x1b" if number == 26 else b"%d" % number for number in range(1, 2001)]
