@@ -374,13 +374,11 @@ void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   // leaf back once that answers.
   if (neighbors_.is_absent(peer)) peer_.pastry().measure(peer);
   doctor_.verify_advertised(hello);
-  peer_.interest().on_link(peer, hello.features);
   after_input();
 }
 
 void Overlay::disconnected(PeerRef peer, net::Disconnect reason) {
   bootstrap_.disconnected(peer);
-  peer_.interest().on_link(peer, std::nullopt);
   if (reason != net::Disconnect::idle) return unreachable(peer, {});
   after_input();
 }

@@ -46,18 +46,12 @@ wire::Batch next_part(wire::BatchReader& reader, const Buffer& body, std::uint32
 
 void Receiver::remove(std::uint64_t id) {
   members_.erase(id);
-  if (const auto told = gone_at_.find(id); told != gone_at_.end()) told->second = host_.env.now();
   room_changed(id);
 }
 
 void Receiver::remove_all() {
   send_receipts();
   for (const auto& [id, inlet] : std::exchange(members_, {})) room_changed(id);
-}
-
-MonoTime Receiver::reusable_at(std::uint64_t id) const {
-  const auto told = gone_at_.find(id);
-  return told == gone_at_.end() ? MonoTime{} : told->second + host_.heartbeat();
 }
 
 Receiver::Room Receiver::room_of(std::uint64_t id) const {
@@ -237,9 +231,7 @@ interest::pb::Frame Receiver::receipt_for(const Address& channel) {
 // Adds the member's state to the receipt in the frame, and remembers what the publisher was told.
 interest::pb::Receipt& Receiver::describe(const Address& member, const Room& room,
                                           interest::pb::Frame& frame) {
-  if (room.gone) {
-    gone_at_[member.id] = host_.env.now();
-  } else if (room.messages == 0) {
+  if (!room.gone && room.messages == 0) {
     waiting_.insert(member);
     if (poll_at_ == never && members_.at(member.id).is_route)
       poll_at_ = host_.env.wake_after(route_poll_interval);
@@ -270,9 +262,6 @@ void Receiver::tick() {
   if (now >= sweep_at_) {
     std::erase_if(streams_, [](const auto& entry) { return !entry.second.used; });
     for (auto& [channel, stream] : streams_) stream.used = false;
-    std::erase_if(gone_at_, [&](const auto& told) {
-      return told.second + host_.heartbeat() < now && !contains(told.first);
-    });
     // A publisher that still waits keeps asking.
     std::erase_if(waiting_, [this](const Address& member) {
       return !streams_.contains({member.shared ? 0 : member.id, member.publisher, member.shared});

@@ -58,10 +58,6 @@ class Receiver {
   void add(std::uint64_t id, Member& member, bool is_route) { members_[id] = {&member, is_route}; }
   void remove(std::uint64_t id);
   void remove_all();
-  bool contains(std::uint64_t id) const { return members_.contains(id); }
-  // When the id of a former member may be announced again. A publisher of 0.2.0 that was told of
-  // its end ignores it until one of its ticks has found the id missing from the table.
-  MonoTime reusable_at(std::uint64_t id) const;
   // Tells the publishers that are waiting for this member.
   void room_changed(std::uint64_t id);
   void report_missed(std::uint64_t id, std::uint64_t count = 0,
@@ -112,7 +108,6 @@ class Receiver {
   boost::unordered_flat_map<std::uint64_t, Inlet> members_;
   std::map<Address, Stream> streams_;  // Streams outlive their members, to say how far they got.
   std::set<Address> waiting_;          // The last receipt for these members offered no room.
-  std::map<std::uint64_t, MonoTime> gone_at_;  // When a receipt last said that a member had gone.
   // The members that the current delivery names: those that are here, and those that have gone.
   std::vector<std::pair<std::uint64_t, Inlet*>> touched_;
   std::set<std::uint64_t> absent_;

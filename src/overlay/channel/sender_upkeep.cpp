@@ -245,7 +245,6 @@ bool Sender::review_destinations(Remote& receiver) {
       give_turn(destination);  // The receipt that would have given it a turn may be lost.
       continue;
     }
-    // A member that has gone is still asked, because one with an identity may return under its id.
     awaits_answer |= !destination.is_gone() || destination.unconfirmed != 0;
     const int probe_interval =
         destination.is_gone() || receiver.health.is_down() ? ticks_per_heartbeat : 2;

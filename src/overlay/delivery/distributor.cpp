@@ -546,7 +546,7 @@ void Distributor::watch_progress(const channel::PendingBatch& pending) {
 // --- Outcomes ---
 
 void Distributor::flush() {
-  dispatcher_.set_may_keep(!has_older_peers_ && bytes_ < kept_bytes_max(host_.config));
+  dispatcher_.set_may_keep(bytes_ < kept_bytes_max(host_.config));
   dispatcher_.flush();
   routes_.release();
   logs_.flush();

@@ -34,8 +34,6 @@ class Distributor {
 
   Dispatcher& dispatcher() noexcept { return dispatcher_; }
   const Dispatcher& dispatcher() const noexcept { return dispatcher_; }
-  // Older peers would not report the loss of kept copies if this peer failed.
-  void set_has_older_peers(bool has) noexcept { has_older_peers_ = has; }
   void tick();
   // Whether a publish waits for a root or a log, whose answer may give queue groups further jobs.
   bool expects_jobs() const {
@@ -116,7 +114,6 @@ class Distributor {
   std::uint64_t unassigned_ = 0;
   std::uint64_t routed_ = 0;
   std::size_t bytes_ = 0;  // This is the memory that `batches_` takes.
-  bool has_older_peers_ = false;
   // The batches that are partly complete, by when their complete messages are reported.
   std::multimap<MonoTime, std::uint64_t> partial_;
   // Hashes of the log positions that this process has stored recently, by their low bits.

@@ -41,7 +41,6 @@ void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
   } else {
     unsent.notice.set_direct(true);
   }
-  unsent.skips_routes |= is_route && is_dropped;
   if (!is_new) return;
   const bool is_small = host_.is_small_ring();
   unsent.due = host_.env.now() + (is_small || is_dropped ? Duration() : host_.heartbeat());
@@ -82,7 +81,6 @@ void OverdueNotices::flush(bool all) {
   if (now < flush_at_ && !all) return;
   flush_at_ = never;
   std::vector<interest::pb::Overdue> notices;
-  std::set<Mark> skipped;
   for (auto next = unsent_.begin(); next != unsent_.end();) {
     auto& [peer, unsent] = *next;
     if (now < unsent.due && !all) {
@@ -92,10 +90,9 @@ void OverdueNotices::flush(bool all) {
     }
     stamp(peer, unsent.notice);
     notices.push_back(unsent.notice);
-    if (unsent.skips_routes) skipped.insert(peer);
     next = unsent_.erase(next);
   }
-  if (!notices.empty()) changes_.report_overdue(notices, skipped);
+  if (!notices.empty()) changes_.report_overdue(notices);
 }
 
 // --- At every peer ---

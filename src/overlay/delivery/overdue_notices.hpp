@@ -56,7 +56,6 @@ class OverdueNotices {
   struct Unsent {
     interest::pb::Overdue notice;
     MonoTime due = {};
-    bool skips_routes = false;
   };
   // A notice about this peer. It becomes a loss report unless its publisher settles in time.
   struct Awaited {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/error_cause.hpp"
-#include "overlay/interest/member_rank.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::delivery {
@@ -64,8 +63,6 @@ interest::Replicator::Hooks Parts::replicator_hooks() {
 
 void Parts::on_table_news(const interest::Table::News& news, bool heard) {
   missed_.on_news(news, heard);
-  // Releases up to 0.3.0 report skipped routes without an overdue notice.
-  if (news.skipped_routes && news.overdue.empty()) receiver_.report_missed_to_all(true, false);
   for (const interest::pb::Overdue& notice : news.overdue) {
     notices_.on_notice(notice, false);
     if (notice.peer() == host_.own_mark()) notices_.open_link(news.owner);
@@ -107,7 +104,6 @@ void Parts::flush() {
   flush_again_ = true;
   if (flushing_) return;
   flushing_ = true;
-  distributor_.set_has_older_peers(singles_.is_in_use());
   while (flush_again_ || !to_self_.empty()) {
     flush_again_ = false;
     for (; !to_self_.empty(); to_self_.pop_front())
@@ -161,17 +157,7 @@ std::uint64_t Parts::add_filter(interest::Filter filter, channel::Receiver::Memb
                                 interest::Advertiser::Done done) {
   const bool is_route = filter.is_route();
   if (member && !is_route) filter.kind = interest::FilterKind::direct;
-  filter.id = 0;
-  if (filter.identity != 0) {
-    filter.id = interest::id_with_rank(host_.env.peers()[host_.self()], filter.identity);
-    // Another member of this peer may have the same identity.
-    if (receiver_.contains(filter.id)) {
-      ++duplicate_identities_;
-      filter.id += duplicate_identities_;
-    }
-  }
-  const MonoTime not_before = receiver_.reusable_at(filter.id);
-  const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done), not_before);
+  const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done));
   if (member) receiver_.add(id, *member, is_route);
   return id;
 }
@@ -287,7 +273,7 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
 bool Parts::is_route_in_use(std::uint64_t id, MonoTime diverted_at) const {
   constexpr int diversion_heartbeats = 30;
   const interest::Filter* own = advertiser_.find_filter(id);
-  if (!own || !index_->uses_routes() || singles_.is_in_use() ||
+  if (!own || !index_->uses_routes() ||
       diverted_at > host_.env.now() - diversion_heartbeats * host_.heartbeat())
     return false;
   const interest::Targets* targets = index_->find(own->name, own->literal);
@@ -343,15 +329,10 @@ bool Parts::on_multicast(const wire::Multicast& message) {
 
 void Parts::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
-  if (group == replicator_.group()) {
-    missed_.on_table_lost();
-    // With older peers in the ring, nobody repeats their notices, so the loss may have hidden one.
-    if (singles_.is_in_use()) receiver_.report_missed_to_all(true, false);
-  }
+  if (group == replicator_.group()) missed_.on_table_lost();
   // Directories announce only the groups that patterns must join, so a loss in a directory matters
   // only if there can be such groups.
-  directories_.on_lost(
-      group, cause, index_->has_created_names() || !index_->uses_routes() || singles_.is_in_use());
+  directories_.on_lost(group, cause, index_->has_created_names() || !index_->uses_routes());
 }
 
 void Parts::on_detached(const Id& group, boost::system::error_code reason) {
@@ -460,7 +441,6 @@ void Parts::add_counters(const CounterSink& add) const {
        warns("loss", "publishers may have passed subscribers by", remedies::path)});
   add(names_.size(), {"pattern.created_names", "Created or deleted names that this peer remembers.",
                       as_gauge("pattern_created_names")});
-  add(0U, {"pattern.logs_forgotten", "Always 0, because peers no longer forget durable groups."});
   add(index_->filters() - names_.subjects(),
       {"pattern.table_filters", "Patterns and queue members in the interest table.",
        as_gauge("pattern_table_filters")});

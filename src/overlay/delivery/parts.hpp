@@ -59,9 +59,7 @@ class Parts {
   }
   interest::EarlyStart& early_start() noexcept { return advertiser_.early_start(); }
   // Whether patterns may be of FilterKind::route_only.
-  bool allows_treeless_routes() const noexcept {
-    return index_->uses_routes() && !singles_.is_in_use();
-  }
+  bool allows_treeless_routes() const noexcept { return index_->uses_routes(); }
   void set_in_tree(std::uint64_t id) { advertiser_.set_in_tree(id); }
   bool is_small_ring() const noexcept { return host_.is_small_ring(); }
   bool has_few_owners() const { return table_.has_few_owners(); }
@@ -85,7 +83,7 @@ class Parts {
   bool awaits_member(const interest::Filter& queue_group) const;
   // Fails, and counts that, if the table has no room for a filter with this text.
   boost::system::error_code admit_filter(std::string_view text);
-  // False while a peer of the ring is too old to use the table.
+  // False if some entries did not fit into the table.
   bool is_table_usable() const noexcept { return table_.is_usable(); }
   void set_origin(std::uint64_t member, std::uint64_t origin) {
     distributor_.dispatcher().set_origin(member, origin);
@@ -160,9 +158,6 @@ class Parts {
     missed_.published().note_skipped(interest::hash_name(name.creator, name.name), host_.env.now());
   }
   void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
-  void on_link(PeerRef peer, std::optional<std::uint64_t> features) {
-    replicator_.on_link(peer, features);
-  }
   void unreachable(PeerRef peer) {
     distributor_.dispatcher().channels().unreachable(peer);
     rounds_.unreachable(peer);
@@ -190,9 +185,8 @@ class Parts {
   interest::Table table_{host_.env.peers(), host_.self(), *index_};
   interest::Rounds rounds_{host_,
                            [this](const interest::pb::Sign& sign) { replicator_.on_sign(sign); }};
-  interest::SingleUpdates singles_{host_, table_};
-  interest::Advertiser advertiser_{
-      host_, table_, *index_, rounds_, singles_, [this](const Id& id) { report_overtaken(id); }};
+  interest::Advertiser advertiser_{host_, table_, *index_, rounds_,
+                                   [this](const Id& id) { report_overtaken(id); }};
   interest::Changes& changes_ = advertiser_.changes();
   interest::MissedEntries missed_{host_, table_, rounds_, sender()};
   OverdueNotices notices_{host_, changes_, sender(), [this](bool routes, bool direct) {
@@ -202,8 +196,8 @@ class Parts {
   Distributor distributor_{
       host_, table_, *index_, missed_, notices_, sender(), [this] { flush(); }};
   interest::NameRecords names_;
-  interest::Replicator replicator_{host_,   table_,   *index_, advertiser_,
-                                   rounds_, singles_, names_,  replicator_hooks()};
+  interest::Replicator replicator_{host_,   table_, *index_,           advertiser_,
+                                   rounds_, names_, replicator_hooks()};
   channel::Receiver receiver_{host_, sender()};
   channel::CarriedFrames carried_{host_, receiver_};
   Handbacks handbacks_{host_, handback_hooks()};
@@ -211,7 +205,6 @@ class Parts {
   interest::Directories directories_{host_.config, host_.scribe, host_.env};
 
   std::deque<std::pair<interest::pb::Frame, Buffer>> to_self_;
-  std::uint64_t duplicate_identities_ = 0;
   std::size_t held_bytes_ = 0;  // This is the size of the publishes that wait for the table.
   std::uint64_t filters_refused_ = 0;
   std::uint64_t routes_refused_ = 0;

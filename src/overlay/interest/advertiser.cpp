@@ -4,6 +4,7 @@
 
 #include <canopy/pattern.hpp>
 
+#include "base/mix.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/wire/durable_messages.hpp"
 
@@ -17,27 +18,16 @@ constexpr std::ptrdiff_t late_members_max = 1024;
 
 // --- Filters ---
 
-std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_before) {
-  if (filter.id == 0) filter.id = ++last_filter_;
-  const std::uint64_t id = filter.id;
-  if (filter.is_literal_route()) ++literal_routes_;
-  ++last_serial_;
-  filters_.emplace(id, OwnFilter{std::move(filter), std::move(done), last_serial_});
-  if (not_before <= host_.env.now()) {
-    send_filter(id);
-  } else {
-    postponed_.emplace(not_before, id);
-    host_.env.wake_at(not_before);
-  }
-  return id;
-}
-
 // Activates the filter at once if the table has the groups that it matches. Otherwise it sends the
 // request for those groups, and on_answered() activates it.
-void Advertiser::send_filter(std::uint64_t id) {
-  const auto found = filters_.find(id);
-  if (found == filters_.end()) return;
-  const Filter& filter = found->second.filter;
+std::uint64_t Advertiser::add_filter(Filter added, Done done) {
+  ++last_filter_;
+  // Ids break ties between members with the same identity, so those must differ across peers too.
+  added.id = added.identity != 0 ? mix64(host_.own_mark() + last_filter_) : last_filter_;
+  const std::uint64_t id = added.id;
+  if (added.is_literal_route()) ++literal_routes_;
+  const Filter& filter =
+      filters_.emplace(id, OwnFilter{std::move(added), std::move(done)}).first->second.filter;
   const Targets* same = index_.find(filter.name, filter.literal);
   const bool is_covered = is_inbox(filter.name.name) || (same && same->skips_groups()) ||
                           filter.is_literal_route() ||
@@ -50,18 +40,18 @@ void Advertiser::send_filter(std::uint64_t id) {
   } else {
     changes_.set_filter(filter, true);
   }
+  return id;
 }
 
 void Advertiser::activate(std::uint64_t id) {
   const auto found = filters_.find(id);
-  // The answer may be for an earlier filter with this id.
   if (found == filters_.end() || found->second.filter.is_active()) return;
   Filter& filter = found->second.filter;
   filter.stage = FilterStage::active;
   changes_.set_filter(filter, false);
-  changes_.when_confirmed([this, id, serial = found->second.serial] {
+  changes_.when_confirmed([this, id] {
     const auto kept = filters_.find(id);
-    if (kept == filters_.end() || kept->second.serial != serial) return;
+    if (kept == filters_.end()) return;
     const Done done = std::exchange(kept->second.done, nullptr);
     done();
   });
@@ -76,10 +66,7 @@ void Advertiser::send_directly(std::uint64_t id, Done sent) {
   }
   // An inactive filter first goes straight to all peers. It becomes provisional once they have said
   // that they hold no definition that it matches, and is then sent to them again.
-  const auto is_postponed = [id](const auto& one) { return one.second == id; };
-  if (singles_.is_in_use() || !host_.is_small_ring() ||
-      std::ranges::any_of(postponed_, is_postponed))
-    return;
+  if (!host_.is_small_ring()) return;
   const auto use = [this, id, sent = std::move(sent)] {
     const auto found = filters_.find(id);
     if (found == filters_.end()) return;
@@ -107,7 +94,6 @@ void Advertiser::remove_filter(std::uint64_t id) {
   changes_.remove_filter(filter);
 }
 
-// The copy has an id of its own, because a member with an identity returns under the former one.
 void Advertiser::add_away_copy(std::uint64_t id) {
   const Filter* found = find_filter(id);
   if (!found || !found->is_active()) return;
@@ -424,9 +410,6 @@ void Advertiser::depart() {
 
 void Advertiser::tick() {
   const MonoTime now = host_.env.now();
-  while (!postponed_.empty() && postponed_.begin()->first <= now)
-    send_filter(postponed_.extract(postponed_.begin()).mapped());
-  if (!postponed_.empty()) host_.env.wake_at(postponed_.begin()->first);
   for (; !away_.empty() && away_.front().first <= now; away_.pop_front())
     remove_filter(away_.front().second);
   if (!away_.empty()) host_.env.wake_at(away_.front().first);

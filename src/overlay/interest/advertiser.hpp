@@ -24,21 +24,19 @@ class Advertiser final : public Changes::Owner {
   // `on_missed` is called for a group that publishers may have skipped despite this peer's
   // membership.
   Advertiser(const Host& host, Table& table, const Index& index, Rounds& rounds,
-             SingleUpdates& singles, std::function<void(const Id&)> on_missed)
+             std::function<void(const Id&)> on_missed)
       : host_(host),
         table_(table),
         index_(index),
-        singles_(singles),
         on_missed_(std::move(on_missed)),
-        changes_(host, table, rounds, singles, *this) {}
+        changes_(host, table, rounds, *this) {}
 
   Changes& changes() noexcept { return changes_; }
   EarlyStart& early_start() noexcept { return early_start_; }
 
-  // Returns the filter's id, which is a new one if the filter has none. The filter is not sent
-  // before `not_before`. `done` is called once publishers use it, unless it is removed first, and
-  // never within this call.
-  std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
+  // Returns the filter's id, which is never used again. `done` is called once
+  // publishers use it, unless it is removed first, and never within this call.
+  std::uint64_t add_filter(Filter filter, Done done);
   // Gives the filter a head start. `sent` is called once the filter travels ahead of this peer's
   // messages (Changes::send_directly). It is never called if the filter cannot be used before all
   // peers have answered.
@@ -96,7 +94,6 @@ class Advertiser final : public Changes::Owner {
   struct OwnFilter {
     Filter filter;
     Done done;  // It is empty once it has been called, and for a filter that is away.
-    std::uint64_t serial = 0;  // Tells apart the filters that have had this id.
   };
   struct Group {
     wire::GroupName name;
@@ -124,25 +121,21 @@ class Advertiser final : public Changes::Owner {
   void check_members_for_waivers();
   void add_flag(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
-  void send_filter(std::uint64_t id);
   void activate(std::uint64_t id);
   void on_answered(std::uint64_t id) override { activate(id); }
 
   const Host& host_;
   Table& table_;
   const Index& index_;
-  const SingleUpdates& singles_;
   const std::function<void(const Id&)> on_missed_;
   Changes changes_;
   EarlyStart early_start_{host_, index_, changes_};
   Matches matches_;
 
   std::map<std::uint64_t, OwnFilter> filters_;
-  std::uint64_t last_serial_ = 0;
   std::uint64_t last_filter_ = 0;
   std::size_t literal_routes_ = 0;
-  // The ids of filters, by when they are to be sent and by when they are to be removed.
-  std::multimap<MonoTime, std::uint64_t> postponed_;
+  // The ids of filters, by when they are to be removed.
   std::deque<std::pair<MonoTime, std::uint64_t>> away_;
   // The logs with subjects of which this peer is the root or a replica.
   std::map<Id, Log> logs_;

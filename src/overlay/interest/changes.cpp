@@ -27,12 +27,7 @@ Changes::Unsent& Changes::open(std::size_t bytes) {
   return unsent_.back();
 }
 
-// Makes the next change start a new update, so that it does not replace one in the last update.
-void Changes::close_last_update() { unsent_.back().bytes = update_bytes_max; }
-
 void Changes::set_filter(const Filter& filter, bool is_request) {
-  // An update applies its removals last, so an id that returns needs another update.
-  if (!unsent_.empty() && unsent_.back().removed.contains(filter.id)) close_last_update();
   pb::Filter entry;
   write_filter(filter, entry);
   Unsent& change = open(entry.ByteSizeLong());
@@ -62,16 +57,16 @@ void Changes::set_name(std::uint64_t hash, std::uint32_t flags) {
     const auto earlier = unsent_.back().names.find(hash);
     if (earlier != unsent_.back().names.end() && ((earlier->second ^ flags) & events) != 0 &&
         (earlier->second & events) != 0)
-      close_last_update();
+      unsent_.back().bytes = update_bytes_max;  // The next change starts a new update.
   }
   Unsent& change = open(name_entry_bytes);
   change.names[hash] = flags;
   change.needs_confirmation = true;
 }
 
-void Changes::set_restrictions(const Restrictions& restrictions) {
-  if (restrictions_ == restrictions) return;
-  restrictions_ = restrictions;
+void Changes::set_forbids_routes(bool forbids) {
+  if (forbids_routes_ == forbids) return;
+  forbids_routes_ = forbids;
   open(0).needs_confirmation = true;
 }
 
@@ -96,14 +91,14 @@ bool Changes::has_unconfirmed_definitions() const {
 
 // --- Sending ---
 
-// An update without changes, which names this peer, its version and its restrictions.
+// An update without changes, which names this peer and its version.
 pb::Update Changes::empty_update() const {
   pb::Update update;
   write_owner(host_.env.peers()[host_.self()], *update.mutable_owner());
   update.set_previous(version_);
   update.set_version(version_);
   update.set_from_empty(!table_.has_entries(host_.self()));
-  write_restrictions(restrictions_, update);
+  update.set_forbids_routes(forbids_routes_);
   return update;
 }
 
@@ -166,8 +161,6 @@ void Changes::send_next() {
                          (sending.wants_confirmation ? 1 : 0) + (sending.answered ? 1 : 0)};
   transmit(std::move(sending));
   owner_.on_news(news);
-  if (singles_.is_in_use())
-    reminders_.schedule_by(host_.env.now() + sign_interval * host_.heartbeat());
 }
 
 void Changes::transmit(Sending sending) {
@@ -195,12 +188,7 @@ void Changes::transmit(Sending sending) {
       again.answered();
     };
   }
-  if (!singles_.is_in_use()) {
-    rounds_.submit(std::move(sending.body), std::move(confirmed), std::move(answered));
-    return;
-  }
-  singles_.send(sending.body.empty() ? empty_update().SerializeAsString() : sending.body, confirmed,
-                answered);
+  rounds_.submit(std::move(sending.body), std::move(confirmed), std::move(answered));
 }
 
 // Returns false if no attempt is left. The growing pause matters after a refusal, which comes at
@@ -217,8 +205,7 @@ bool Changes::retry(Sending sending) {
 void Changes::broadcast(const pb::Update& update) {
   // In a large ring the update asks for a confirmation, only so that it is repeated if an ancestor
   // fails while holding it.
-  transmit({.body = update.SerializeAsString(),
-            .wants_confirmation = !host_.is_small_ring() && !singles_.is_in_use()});
+  transmit({.body = update.SerializeAsString(), .wants_confirmation = !host_.is_small_ring()});
   rounds_.flush();
 }
 
@@ -233,7 +220,7 @@ void Changes::send_directly(Done sent) {
 // of their parent.
 void Changes::send_past_tree() {
   constexpr std::size_t bytes_max = std::size_t{16} << 10;  // These frames overtake bulk traffic.
-  if (!started_ || !host_.is_small_ring() || singles_.is_in_use()) return;
+  if (!started_ || !host_.is_small_ring()) return;
   std::size_t bytes = 0;
   for (const auto& [version, change] : in_flight_) {
     bytes += change.update.ByteSizeLong();
@@ -323,11 +310,9 @@ void Changes::on_suspicion(const pb::Suspicion& suspicion) {
 
 // A peer that misses this multicast gets a loss report from the table's group, even if this peer
 // has died by then.
-void Changes::report_overdue(const std::vector<pb::Overdue>& notices,
-                             const std::set<std::uint64_t>& skipped) {
+void Changes::report_overdue(const std::vector<pb::Overdue>& notices) {
   pb::Update update = empty_update();
   update.mutable_overdue()->Add(notices.begin(), notices.end());
-  if (singles_.is_in_use()) update.mutable_skipped()->Add(skipped.begin(), skipped.end());
   broadcast(update);
 }
 
@@ -346,14 +331,11 @@ void Changes::ask_owners() {
 
 void Changes::send_reminder() {
   const MonoTime now = host_.env.now();
-  const bool shares_rounds = !host_.is_small_ring() && !singles_.is_in_use();
   pb::Update reminder = empty_update();
-  const MonoTime ended_due = reminders_.write(reminder, now, host_.heartbeat(), shares_rounds);
+  const MonoTime ended_due =
+      reminders_.write(reminder, now, host_.heartbeat(), !host_.is_small_ring());
   broadcast(reminder);
   reminders_.note_sent(now, ended_due, rounds_.slowness() * host_.heartbeat());
-  // Peers of 0.3.0 or earlier drop an owner that sends no regular reminders.
-  if (singles_.is_in_use() && table_.has_entries(host_.self()))
-    reminders_.schedule_by(now + sign_interval * host_.heartbeat());
 }
 
 // --- Life and time ---

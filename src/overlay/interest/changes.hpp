@@ -9,7 +9,6 @@
 
 #include "overlay/interest/reminders.hpp"
 #include "overlay/interest/rounds.hpp"
-#include "overlay/interest/single_updates.hpp"
 #include "overlay/interest/table.hpp"
 
 namespace canopy::interest {
@@ -29,8 +28,8 @@ class Changes {
     ~Owner() = default;
   };
 
-  Changes(const Host& host, Table& table, Rounds& rounds, SingleUpdates& singles, Owner& owner)
-      : host_(host), table_(table), rounds_(rounds), singles_(singles), owner_(owner) {}
+  Changes(const Host& host, Table& table, Rounds& rounds, Owner& owner)
+      : host_(host), table_(table), rounds_(rounds), owner_(owner) {}
 
   // --- Each of these replaces a change to the same entry that has not been sent yet. ---
 
@@ -40,7 +39,7 @@ class Changes {
   void set_name(std::uint64_t hash, std::uint32_t flags);
   // Call it right after set_name() if that name has a new definition, which no publisher may miss.
   void mark_definition() { unsent_.back().defines = true; }
-  void set_restrictions(const Restrictions& restrictions);
+  void set_forbids_routes(bool forbids);
 
   // Calls `done` when all peers have the changes made so far, or the wait for them has timed out.
   void when_confirmed(Done done);
@@ -62,10 +61,8 @@ class Changes {
   // Whether this peer had stopped waiting for the change while a publisher was still without it.
   bool is_loss(std::uint64_t version, std::uint32_t publish_age_ms) const;
   void on_suspicion(const pb::Suspicion& suspicion);
-  // Multicasts the notices to all peers. Releases up to 0.3.0 understand only the boot marks in
-  // `skipped`.
-  void report_overdue(const std::vector<pb::Overdue>& notices,
-                      const std::set<std::uint64_t>& skipped);
+  // Multicasts the notices to all peers.
+  void report_overdue(const std::vector<pb::Overdue>& notices);
   // Sends a reminder soon, unless this peer has never had entries. After a loss in the table's
   // group, the reminder also lists the filters that this peer has removed.
   void remind(bool after_loss = false);
@@ -111,7 +108,6 @@ class Changes {
   };
 
   Unsent& open(std::size_t bytes);
-  void close_last_update();
   pb::Update empty_update() const;
   void send_next();
   void transmit(Sending sending);
@@ -128,11 +124,10 @@ class Changes {
   const Host& host_;
   Table& table_;
   Rounds& rounds_;
-  SingleUpdates& singles_;
   Owner& owner_;
 
   bool started_ = false;
-  Restrictions restrictions_;
+  bool forbids_routes_ = false;
   std::uint64_t version_ = 0;  // This is the version of the latest update that was sent.
   std::deque<Unsent> unsent_;
   Pace pace_;

@@ -16,7 +16,7 @@
 
 namespace canopy::interest {
 
-// How the messages that match a filter reach its owner.
+// How the messages that match a filter reach its owner. The values are sent to other peers.
 enum class FilterKind : std::uint8_t {
   // The owner has joined the pattern's tree, and publishers send one copy into that tree.
   tree,
@@ -33,7 +33,7 @@ enum class FilterKind : std::uint8_t {
 };
 
 // How far publishers may rely on a filter. A filter goes through the first three stages in this
-// order, and may skip the first two.
+// order, and may skip the first two. The values are sent to other peers.
 enum class FilterStage : std::uint8_t {
   // Peers are still announcing the groups that the filter matches. Publishers do not send to it,
   // unless it is a log's subject.

@@ -51,8 +51,8 @@ inline constexpr std::uint32_t overtaken = 32;  // A matching filter was active 
 inline constexpr std::uint32_t uncounted = 64;  // The member's subscriptions need no positions.
 inline constexpr std::uint32_t waived = 128;    // The root has retired all positions.
 inline constexpr std::uint32_t counting = 256;  // The root counts for a subscriber that has left.
-inline constexpr std::uint32_t no_inbox = 512;  // The name is no inbox. New in 0.4.0.
-inline constexpr std::uint32_t deleted = 1024;  // The group has been deleted. New in 0.5.0.
+inline constexpr std::uint32_t no_inbox = 512;  // The name is no inbox.
+inline constexpr std::uint32_t deleted = 1024;  // The group has been deleted.
 
 constexpr bool needs_positions(std::uint32_t flags) noexcept {
   return (flags & (member | uncounted)) == member;

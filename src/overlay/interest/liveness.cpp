@@ -70,14 +70,14 @@ void Liveness::tick() {
   const MonoTime now = host_.env.now();
   if (now >= sign_at_) {
     sign_at_ = never;
-    if (!singles_.is_in_use() && changes_.is_started() && table_.has_entries(host_.self())) {
+    if (changes_.is_started() && table_.has_entries(host_.self())) {
       rounds_.add_sign(host_.own_mark(), changes_.version());
       rounds_.flush();
     }
   }
   if (now >= digest_at_) {
     const bool is_needed = table_.has_entries() || !signs_.empty();
-    if (is_needed && !singles_.is_in_use() && host_.scribe.is_root(table_group_id())) send_digest();
+    if (is_needed && host_.scribe.is_root(table_group_id())) send_digest();
     signs_.clear();
     digest_at_ = is_needed ? now + sign_interval * host_.heartbeat() : never;
     sign_at_ = is_needed ? digest_at_ - sign_lead * host_.heartbeat() : never;

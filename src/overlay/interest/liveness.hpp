@@ -11,9 +11,8 @@ namespace canopy::interest {
 
 class Liveness {
  public:
-  Liveness(const Host& host, Table& table, Rounds& rounds, Changes& changes,
-           const SingleUpdates& singles)
-      : host_(host), table_(table), rounds_(rounds), changes_(changes), singles_(singles) {}
+  Liveness(const Host& host, Table& table, Rounds& rounds, Changes& changes)
+      : host_(host), table_(table), rounds_(rounds), changes_(changes) {}
 
   // An update has been applied.
   void note_update();
@@ -31,7 +30,6 @@ class Liveness {
   Table& table_;
   Rounds& rounds_;
   Changes& changes_;
-  const SingleUpdates& singles_;
 
   // The versions in the signs of life since the last digest, by boot mark.
   std::map<std::uint64_t, std::uint64_t> signs_;

@@ -69,8 +69,8 @@ scribe::Validity NameRecords::validity_of(const wire::GroupState& state) const {
   using enum scribe::Validity;
   const NameRecord* record = names().size() == 0 ? nullptr : names().find(key_of(state));
   if (!record) return valid;
-  // A state without a generation comes from a peer of 0.5.0 or earlier. That peer may have created
-  // or deleted the group without writing a record, so its state is trusted.
+  // A state from a tree has no generation, and a stored one may lack it too. It cannot be compared
+  // with the record's, so it is trusted.
   const bool has_generation = state.generation != 0;
   if (state.deleted())
     return has_generation && record->exists() && state.generation < record->generation ? obsolete

@@ -12,9 +12,7 @@ constexpr std::size_t repairs_max = 64;  // This many owners are asked at once.
 constexpr unsigned fetch_attempts = 8;
 // Under overload, only one in this many differing digests leads to a comparison with the parent.
 constexpr unsigned skipped_digests_max = 3;
-// The following times are in heartbeats.
-constexpr int older_peer_memory = 10;  // An older peer counts for this long after its link closes.
-constexpr int overtaken_wait = 2;      // A missing change has this long to arrive by itself.
+constexpr int overtaken_wait = 2;  // A missing change has this many heartbeats to arrive by itself.
 
 template <class Message>
 bool parse(std::string_view bytes, Message& message) {
@@ -79,76 +77,29 @@ bool Replicator::is_loading() {
   return index_.state() == Index::State::loading || refresh_until_ != never;
 }
 
-// Advertises what this peer's links and limits rule out, and switches between shared rounds and
-// single updates.
-void Replicator::review_restrictions() {
-  if (singles_.review(without_rounds_.any())) {
-    rounds_.set_suspended(singles_.is_in_use());
-    rounds_have_ended_ = false;
-    changes_.remind();
-    hooks_.upkeep_changed();
-  }
-  changes_.set_restrictions({without_table_.any(), forbids_routes(), singles_.announces()});
-  // The last shared round has passed down the tree once this peer's announcement of an older peer
-  // is confirmed, or once another peer's announcement has arrived.
-  if (singles_.announces() && !announces_older_peer_) {
-    changes_.when_confirmed([this] {
-      rounds_have_ended_ = singles_.is_in_use();
-      answer_deferred_fetches();
-    });
-  }
-  announces_older_peer_ = singles_.announces();
-  const std::set<PeerRef>& announcers = table_.announcers_of_older_peers();
-  const bool other_announces = announcers.size() > announcers.count(host_.self());
-  if (other_announces && !rounds_have_ended_) {
-    rounds_have_ended_ = true;
-    answer_deferred_fetches();
-  }
-}
-
-// Only a root can apply its limits on publish rates.
-bool Replicator::forbids_routes() const {
-  return without_routes_.any() || host_.scribe.access_control().limits_rates();
-}
-
-// Derives the state of the Index from the table and the links, and releases the waiting tasks.
+// Derives the state of the Index from the table, and releases the waiting tasks.
 void Replicator::update_state() {
   using State = Index::State;
-  const bool sees_older_peer = without_table_.any();
-  review_restrictions();
-  // A peer that has started does not wait for the table if an older peer makes it unusable anyway.
-  const bool waits_for_table = !loaded_ && !departed_ && host_.env.now() < hold_until_ &&
-                               !(sees_older_peer && hold_until_ != never);
-  if (waits_for_table) return;
+  // Only a root can apply its limits on publish rates.
+  const bool forbids_routes = host_.scribe.access_control().limits_rates();
+  changes_.set_forbids_routes(forbids_routes);
+  if (!loaded_ && !departed_ && host_.env.now() < hold_until_) return;
   const bool was_holding = hold_until_ != MonoTime{};
   hold_until_ = {};
   if (was_holding && !departed_) advertiser_.start();
   // With a limit on creators, only the root can say whether a name may be used.
-  const bool usable = loaded_ && table_.is_usable() && !sees_older_peer && !host_.config.creators;
+  const bool usable = loaded_ && table_.is_usable() && !host_.config.creators;
   index_.set_state(usable ? State::current : State::bypassed);
-  if (const bool uses = usable && table_.allows_routes() && !forbids_routes();
+  if (const bool uses = usable && table_.allows_routes() && !forbids_routes;
       uses != index_.uses_routes()) {
     index_.set_uses_routes(uses);
-    hooks_.upkeep_changed();
+    hooks_.routes_changed();
   }
   if (awake_at_ == never && index_.literal_routes() != 0)
     awake_at_ = host_.env.wake_after(host_.heartbeat() / 2);
   if (refresh_until_ != never && !departed_ && host_.env.now() < refresh_until_) return;
   refresh_until_ = never;
   for (const auto& task : std::exchange(held_, {})) task();
-}
-
-void Replicator::on_link(PeerRef peer, std::optional<std::uint64_t> features) {
-  for (OlderPeers* older : {&without_table_, &without_routes_, &without_rounds_}) {
-    if (features && older->lacks_feature(*features)) {
-      older->add(peer);
-      update_state();
-      continue;
-    }
-    const bool was_last = older->remove(peer);
-    if (was_last)
-      older->remember_until(host_.env.wake_after(older_peer_memory * host_.heartbeat()));
-  }
 }
 
 // --- Updates ---
@@ -162,17 +113,7 @@ bool Replicator::defers_ack(const wire::Multicast& message) const {
 bool Replicator::on_multicast(const wire::Multicast& message) {
   if (message.group != group_) return false;
   pb::Round round;
-  if (message.count == 1 && parse(message.body.view(), round)) {
-    // The same bytes may be a single Update, whose fields do not overlap with those of a Round.
-    if (round.updates().empty()) apply_serialized(message.body.view());
-    on_round(message.id, round);
-  }
-  // A request from SingleUpdates is answered like a request round: once this peer's own changes are
-  // confirmed.
-  if (message.asking.asker) {
-    host_.scribe.expect_replies(message, 1);
-    changes_.when_confirmed([this, id = message.id] { host_.scribe.decline(id); });
-  }
+  if (message.count == 1 && parse(message.body.view(), round)) on_round(message.id, round);
   return true;
 }
 
@@ -217,9 +158,7 @@ void Replicator::apply(const pb::Update& update, PeerRef from) {
   liveness_.note_update();
   // An earlier process with this peer's name has another ref, and is an owner like any other.
   if (owner == host_.self()) return;
-  // A release without routes drops their fields from the pages that it passes on.
-  const bool is_partial = update.pages() != 0 && !update.has_routes() && from != owner;
-  const Table::News news = table_.apply(owner, update, host_.env.now(), is_partial);
+  const Table::News news = table_.apply(owner, update, host_.env.now());
   advertiser_.on_news(news);
   for (const pb::Filter& ended : update.ended()) advertiser_.report_ended(ended);
   hooks_.news(news, !from || from == owner);
@@ -263,9 +202,7 @@ void Replicator::fetch_table() {
       return !deferred_fetches_.contains(peer) && !sources_.contains(peer);
     });
   }
-  std::erase_if(candidates, [this](PeerRef peer) { return without_table_.is_linked(peer); });
 
-  if (candidates.empty()) fetches_ = std::max(fetches_, fetch_attempts);
   if (fetches_ >= 2 * fetch_attempts && table_.behind().empty()) {
     set_loaded();
     return;
@@ -302,8 +239,7 @@ PeerRef Replicator::parent() const { return host_.scribe.parent(group_); }
 // owners. The others ask their parents, which are catching up at the same time. A root without a
 // table does not wait for overtaken changes, because all peers wait for it.
 void Replicator::repair() {
-  const bool is_urgent =
-      repairs_from_owners_ || host_.is_small_ring() || singles_.is_in_use() || is_awaited_root();
+  const bool is_urgent = repairs_from_owners_ || host_.is_small_ring() || is_awaited_root();
   repairs_from_owners_ = false;
   const bool asks_owners = is_urgent || host_.scribe.is_root(group_);
   // Under load, an overtaken change takes long. Fetching it would cost every peer a copy of all
@@ -363,7 +299,7 @@ void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
     if (pages_received >= frame.fetched()) set_loaded();
   } else if (frame.has_fetch()) {
     const pb::Fetch& fetch = frame.fetch();
-    if (may_answer(from) || fetch.own_only() || fetch.known_only()) {
+    if (loaded_ || fetch.own_only() || fetch.known_only()) {
       answer(from, fetch);
       return;
     }
@@ -375,17 +311,6 @@ void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
       fetch_at_ = std::min(fetch_at_, host_.env.wake_after(fetch_pause()));
   }
   update_state();
-}
-
-bool Replicator::may_answer(PeerRef asker) const {
-  return loaded_ && (rounds_have_ended_ || !without_rounds_.is_linked(asker));
-}
-
-void Replicator::answer_deferred_fetches() {
-  std::erase_if(deferred_fetches_, [this](const auto& asker) {
-    if (may_answer(asker.first)) answer(asker.first, asker.second);
-    return may_answer(asker.first);
-  });
 }
 
 void Replicator::answer(PeerRef to, const pb::Fetch& fetch) {
@@ -413,7 +338,7 @@ void Replicator::set_loaded() {
   fetch_at_ = never;
   refresh_until_ = never;
   sources_.clear();
-  answer_deferred_fetches();
+  for (const auto& [asker, fetch] : std::exchange(deferred_fetches_, {})) answer(asker, fetch);
   update_state();
 }
 
@@ -427,12 +352,9 @@ void Replicator::tick() {
   if (now >= fetch_at_) fetch_table();
   if (now >= repair_at_) repair();
   if (!departed_) liveness_.tick();
-  for (OlderPeers* older : {&without_table_, &without_routes_, &without_rounds_})
-    older->expire(now);
   update_state();
   host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, awake_at_, refresh_until_,
-                              without_table_.until(), without_routes_.until(),
-                              without_rounds_.until(), hold_until_ > now ? hold_until_ : never}));
+                              hold_until_ > now ? hold_until_ : never}));
 }
 
 }  // namespace canopy::interest

@@ -6,8 +6,6 @@
 #include "overlay/interest/advertiser.hpp"
 #include "overlay/interest/liveness.hpp"
 #include "overlay/interest/name_records.hpp"
-#include "overlay/interest/older_peers.hpp"
-#include "overlay/wire/hello.hpp"
 
 namespace canopy::interest {
 
@@ -18,18 +16,17 @@ class Replicator {
     std::function<void(const Table::News&, bool heard)> news;
     // The root's digest has arrived.
     std::function<void()> digest;
-    // Routes have been enabled or disabled, or shared rounds have been suspended or resumed.
-    std::function<void()> upkeep_changed;
+    // Routes have been enabled or disabled.
+    std::function<void()> routes_changed;
   };
 
   Replicator(const Host& host, Table& table, Index& index, Advertiser& advertiser, Rounds& rounds,
-             SingleUpdates& singles, NameRecords& names, Hooks hooks)
+             NameRecords& names, Hooks hooks)
       : host_(host),
         table_(table),
         index_(index),
         advertiser_(advertiser),
         rounds_(rounds),
-        singles_(singles),
         names_(names),
         hooks_(std::move(hooks)) {}
 
@@ -45,9 +42,6 @@ class Replicator {
   bool is_loaded() const noexcept { return loaded_; }
   void depart();
   const Id& group() const noexcept { return group_; }
-
-  // A link to a peer with these features was opened, or a link was closed.
-  void on_link(PeerRef peer, std::optional<std::uint64_t> features);
 
   void on_sign(const pb::Sign& sign) { liveness_.on_sign(sign); }
   // Implements scribe::Events::defers_ack.
@@ -73,10 +67,6 @@ class Replicator {
   bool is_awaited_root() const;
   void repair();
   PeerRef parent() const;
-  void answer_deferred_fetches();
-  void review_restrictions();
-  bool forbids_routes() const;
-  bool may_answer(PeerRef asker) const;
   void answer(PeerRef to, const pb::Fetch& fetch);
   void set_loaded();
   void update_state();
@@ -87,10 +77,9 @@ class Replicator {
   Advertiser& advertiser_;
   Changes& changes_ = advertiser_.changes();
   Rounds& rounds_;
-  SingleUpdates& singles_;
   NameRecords& names_;
   const Hooks hooks_;
-  Liveness liveness_{host_, table_, rounds_, changes_, singles_};
+  Liveness liveness_{host_, table_, rounds_, changes_};
   const Id group_ = table_group_id();
 
   bool loaded_ = false;
@@ -99,18 +88,11 @@ class Replicator {
   // start(), and zero once that first wait has ended.
   MonoTime hold_until_ = never;
   std::deque<std::function<void()>> held_;         // These are the tasks of when_loaded().
-  std::map<PeerRef, pb::Fetch> deferred_fetches_;  // These wait until may_answer() is true.
+  std::map<PeerRef, pb::Fetch> deferred_fetches_;  // These wait until the table is loaded.
 
   unsigned fetches_ = 0;  // This counts the attempts of the current fetch.
   // The peers that were asked, and the number of pages that each has sent so far.
   std::map<PeerRef, std::uint32_t> sources_;
-
-  OlderPeers without_table_{wire::feature::interest_table};
-  OlderPeers without_routes_{wire::feature::routes};
-  OlderPeers without_rounds_{wire::feature::shared_rounds};
-  bool announces_older_peer_ = false;
-  // No shared round is on its way any more, so a peer that ignores them can copy the table.
-  bool rounds_have_ended_ = false;
 
   // While the table has routes of single names, a tick is due then. Its delay reveals a pause.
   MonoTime awake_at_ = never;

@@ -73,7 +73,7 @@ void Rounds::add_suspicion(std::uint64_t owner, std::uint64_t version, MonoTime 
 void Rounds::on_submission(PeerRef from, const pb::Submission& submission) {
   const std::pair key(from, submission.number());
   const bool is_tracked = submission.number() != 0;
-  if (departed_ || suspended_ || waiting_bytes_ > waiting_bytes_max) {
+  if (departed_ || waiting_bytes_ > waiting_bytes_max) {
     const Result result = departed_ ? pb::Outcome::REFUSED : pb::Outcome::FAILED;
     if (is_tracked) host_.send(from, outcome_frame(key.second, result));
     return;
@@ -127,20 +127,17 @@ void Rounds::flush() {
     const MonoTime next = pace_.next(interval, ancestor ? untaken() : running_.size());
     // Signs of life alone start no round, so they need not wait for the pace.
     const bool stays_here = !ancestor && waiting_.front().has_only_signs();
-    const bool is_paced = !departed_ && !suspended_;
-    if (next > host_.env.now() && is_paced && !stays_here) {
+    if (next > host_.env.now() && !departed_ && !stays_here) {
       host_.env.wake_at(next);
       return;
     }
     // The end of a running round calls flush() again.
-    if (is_paced && !ancestor && !host_.is_small_ring() && running_bytes_ >= running_bytes_max)
+    if (!departed_ && !ancestor && !host_.is_small_ring() && running_bytes_ >= running_bytes_max)
       return;
     Batch batch = std::move(waiting_.front());
     waiting_.pop_front();
     waiting_bytes_ -= batch.bytes;
-    if (suspended_) {
-      fail(batch);
-    } else if (!ancestor) {
+    if (!ancestor) {
       publish(std::move(batch));
     } else {
       pace_.note_sent(host_.env.now(), interval);
@@ -260,7 +257,7 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters,
     running_bytes_ -= bytes;
     const Waiters all = std::move(running_.extract(number).mapped());
     const bool timed_out = !outcome.reach.complete && host_.env.now() > started_at + within / 2;
-    if (repeat && timed_out && host_.pastry.is_overloaded() && !departed_ && !suspended_) {
+    if (repeat && timed_out && host_.pastry.is_overloaded() && !departed_) {
       start_round(*repeat, all, shared_result, earlier);
       return;
     }
@@ -379,14 +376,6 @@ void Rounds::retry(std::uint64_t number) {
   Batch batch = std::move(submitted_.extract(number).mapped().batch);
   waiting_bytes_ += batch.bytes;
   waiting_.push_front(std::move(batch));
-}
-
-void Rounds::set_suspended(bool suspended) {
-  const bool begins = suspended && !suspended_;
-  suspended_ = suspended;
-  if (!begins) return;
-  for (auto& [number, sent] : std::exchange(submitted_, {})) fail(sent.batch);
-  flush();
 }
 
 void Rounds::depart() {

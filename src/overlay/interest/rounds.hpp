@@ -38,8 +38,6 @@ class Rounds {
   // Sends what is waiting, as far as the pace allows.
   void flush();
   void publish_digest(pb::Digest digest);
-  // While rounds are suspended, everything that is submitted fails.
-  void set_suspended(bool suspended);
 
   void on_submission(PeerRef from, const pb::Submission& submission);
   void on_outcome(PeerRef from, const pb::Outcome& outcome);
@@ -125,7 +123,6 @@ class Rounds {
   Pace pace_;
   SentUpdates sent_{60 * host_.heartbeat()};
   MonoTime slow_until_ = {};
-  bool suspended_ = false;
   bool departed_ = false;
   std::uint64_t started_ = 0;
   std::uint64_t incomplete_ = 0;

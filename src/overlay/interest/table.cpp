@@ -59,8 +59,6 @@ PeerRef Table::owner_of(const pb::Update& update) {
 
 // Copies the notices that an update carries besides its entries.
 void Table::read_notices(const pb::Update& update, MonoTime now, News& news) const {
-  for (const std::uint64_t peer : update.skipped())
-    news.skipped_routes |= peer == boot_mark(peers_[self_].id, peers_[self_].incarnation);
   news.overdue.assign(update.overdue().begin(), update.overdue().end());
   if (update.unconfirmed() == 0) return;
   news.unconfirmed.emplace(update.unconfirmed(),
@@ -69,22 +67,14 @@ void Table::read_notices(const pb::Update& update, MonoTime now, News& news) con
   news.wants_suspicions = update.wants_suspicions();
 }
 
-Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bool is_partial) {
+Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now) {
   News news{ref, update.version()};
   applied_at_ = now;
   read_notices(update, now, news);
   const auto [entry, is_new] = owners_.try_emplace(ref);
   Owner& owner = entry->second;
   const std::uint64_t before = owner.version;
-  // Only the latest update counts for the restrictions. A page that an older release has passed on
-  // lacks the fields which that release does not know.
-  if (update.version() >= owner.latest && !is_partial)
-    forbid_routes(owner, update.forbids_routes());
-  if (update.version() >= owner.latest && (update.pages() == 0 || update.has_rounds())) {
-    owner.needs_single_updates = update.needs_single_updates();
-    announcers_.erase(ref);
-    if (owner.needs_single_updates) announcers_.insert(ref);
-  }
+  if (update.version() >= owner.latest) forbid_routes(owner, update.forbids_routes());
   owner.latest = std::max(owner.latest, update.version());
   if (is_new) {
     owner.mark = boot_mark(peers_[ref].id, peers_[ref].incarnation);
@@ -100,8 +90,6 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
     // The table has this version already.
   } else if (update.pages() != 0) {
     take_page(owner, update, now, news);
-    // The version stays one behind, so that the missing routes are fetched.
-    if (is_partial && owner.version != before && !owner.filters.empty()) --owner.version;
   } else if (update.from_empty() || update.previous() == owner.version) {
     if (update.previous() != owner.version) keep_only(owner, {});
     change(owner, update, now, news);
@@ -146,6 +134,7 @@ void Table::take_page(Owner& owner, const pb::Update& page, MonoTime now, News& 
   const std::vector<pb::Update> pages = std::exchange(owner.pages, {});
   keep_only(owner, pages);
   for (const pb::Update& each : pages) change(owner, each, now, news);
+  if (page.truncated()) set_truncated(owner, true);
   owner.version = page.version();
 }
 
@@ -170,15 +159,13 @@ void Table::keep_only(Owner& owner, const std::vector<pb::Update>& pages) {
     return true;
   });
   for (const std::uint64_t hash : rooted) replace_root(hash);
-  set_unusable_flag(owner.truncated, false);
-  set_unusable_flag(owner.sees_older_peer, false);
+  set_truncated(owner, false);
 }
 
 void Table::change(Owner& owner, const pb::Update& update, MonoTime now, News& news) {
   for (const pb::Filter& filter : update.filters()) set_filter(owner, filter, now, news);
   for (const std::uint64_t id : update.removed()) remove_filter(owner, id);
   for (const pb::Name& name : update.names()) set_name(owner, name, now, news);
-  set_unusable_flag(owner.sees_older_peer, update.sees_older_peer());
 }
 
 void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News& news) {
@@ -189,11 +176,9 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   const FilterKind kind = kind_of(entry);
   const FilterStage stage = stage_of(entry);
   const bool active = is_active_stage(stage);
-  // Updates may come in any order, so only one that takes the filter forward replaces it. The token
-  // may change too, because a member with an identity returns under the same id.
+  // Updates may come in any order, so only one that takes the filter forward replaces it.
   const bool advances =
-      !old || (active && !old->is_active()) || (is_route_kind(kind) && !old->is_route()) ||
-      old->token_key() != entry.token_key() || old->token_only != entry.token_only();
+      !old || (active && !old->is_active()) || (is_route_kind(kind) && !old->is_route());
   // These two steps also replace the filter, but it keeps its age.
   const bool becomes_provisional =
       old && old->stage == FilterStage::inactive && stage == FilterStage::provisional;
@@ -201,7 +186,7 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
       old && old->kind == FilterKind::route_only && kind != FilterKind::route_only;
   if (!advances && !becomes_provisional && !joins_tree) return;
   if (is_new && !has_room_for(kind)) {
-    set_unusable_flag(owner.truncated, true);
+    set_truncated(owner, true);
     return;
   }
 
@@ -297,7 +282,7 @@ void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& ne
   const std::uint32_t old_flags = known == owner.names.end() ? 0 : known->second.flags;
   if (old_flags == 0 && entry.flags() == 0) return;
   if (old_flags == 0 && names_ >= table_names_max) {
-    set_unusable_flag(owner.truncated, true);
+    set_truncated(owner, true);
     return;
   }
   const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
@@ -354,13 +339,13 @@ void Table::forbid_routes(Owner& owner, bool forbids) noexcept {
   }
 }
 
-void Table::set_unusable_flag(bool& flag, bool value) noexcept {
-  if (flag == value) return;
-  flag = value;
-  if (value) {
-    ++unusable_;
+void Table::set_truncated(Owner& owner, bool truncated) noexcept {
+  if (owner.truncated == truncated) return;
+  owner.truncated = truncated;
+  if (truncated) {
+    ++truncated_;
   } else {
-    --unusable_;
+    --truncated_;
   }
 }
 
@@ -380,7 +365,6 @@ bool Table::age(unsigned rounds, const std::function<void(const wire::GroupName&
     keep_only(owner->second, {});
     forbid_routes(owner->second, false);
     behind_.erase(owner->first);
-    announcers_.erase(owner->first);
     owners_.erase(owner);
   }
   return owners_.size() > owners_.count(self_) || !expired_.empty();
@@ -515,12 +499,8 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
     write_owner(peers_[ref], *page.mutable_owner());
     page.set_version(owner.version);
     page.set_silent_rounds(owner.silent_rounds);
-    // A truncated copy must make the receiver's table unusable too, which `sees_older_peer` does.
-    write_restrictions({owner.sees_older_peer || owner.truncated, owner.forbids_routes,
-                        owner.needs_single_updates},
-                       page);
-    page.set_has_routes(true);
-    page.set_has_rounds(true);
+    page.set_truncated(owner.truncated);
+    page.set_forbids_routes(owner.forbids_routes);
     page.set_page(static_cast<std::uint32_t>(index - first));
     page.set_pages(static_cast<std::uint32_t>(pages.size() - first));
   }

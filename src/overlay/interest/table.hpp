@@ -57,7 +57,6 @@ class Table {
     std::vector<std::uint64_t> resumed = {};  // A subscriber has resumed these groups at the owner.
     std::vector<std::uint64_t> changed_names = {};
     std::vector<pb::Overdue> overdue = {};
-    bool skipped_routes = false;  // The owner has dropped messages for routes of this peer.
   };
 
   Table(PeerTable& peers, PeerRef self, Index& index) : peers_(peers), self_(self), index_(index) {}
@@ -68,8 +67,7 @@ class Table {
   // Returns an empty ref if the update is malformed.
   PeerRef owner_of(const pb::Update& update);
   // Applies a change, a reminder, or a page of a full copy. Pages take effect with the last one.
-  // `is_partial` says that they lack the routes, so the table stays behind their owner's version.
-  News apply(PeerRef owner, const pb::Update& update, MonoTime now, bool is_partial = false);
+  News apply(PeerRef owner, const pb::Update& update, MonoTime now);
   // Returns whether this is the latest gossip about a known owner, and comes for the first time.
   bool note_gossip(const pb::Update& update);
 
@@ -109,11 +107,9 @@ class Table {
 
   // --- Queries ---
 
-  // False while a peer of 0.1.1 or earlier is in the ring, or entries did not fit into the table.
-  bool is_usable() const noexcept { return unusable_ == 0; }
+  // False if some entries did not fit into the table.
+  bool is_usable() const noexcept { return truncated_ == 0; }
   bool allows_routes() const noexcept { return forbidding_ == 0; }
-  // The owners that have Restrictions::needs_single_updates.
-  const std::set<PeerRef>& announcers_of_older_peers() const noexcept { return announcers_; }
   // The other peers that have entries.
   std::vector<PeerRef> owners() const;
   // Whether a peer can afford to send a change to each of them.
@@ -153,18 +149,15 @@ class Table {
     MonoTime behind_since = {};
     std::map<std::uint64_t, Entry> filters;
     boost::unordered_flat_map<std::uint64_t, Name> names;
-    bool sees_older_peer = false;
-    bool truncated = false;  // Some of its entries did not fit into the table.
+    bool truncated = false;  // Some of its entries did not fit here, or at the copy's source.
     bool forbids_routes = false;
-    bool needs_single_updates = false;
     bool unlisted = false;       // This peer's parent does not know the owner.
     unsigned silent_rounds = 0;  // This counts the calls of age() since its last sign of life.
     std::map<std::uint64_t, pb::Update> early;  // These were applied ahead of a missing change.
     std::vector<pb::Update> pages;  // These are the pages so far of a copy that is arriving.
 
     bool has_entries() const noexcept {
-      return !filters.empty() || !names.empty() || sees_older_peer || forbids_routes ||
-             needs_single_updates;
+      return !filters.empty() || !names.empty() || forbids_routes;
     }
   };
 
@@ -176,8 +169,7 @@ class Table {
   void remove_filter(Owner& owner, std::uint64_t id);
   void set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& news);
   void keep_only(Owner& owner, const std::vector<pb::Update>& pages);
-  // Sets an owner's `sees_older_peer` or `truncated`, and keeps `unusable_` in step.
-  void set_unusable_flag(bool& flag, bool value) noexcept;
+  void set_truncated(Owner& owner, bool truncated) noexcept;
   void forbid_routes(Owner& owner, bool forbids) noexcept;
   void add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const;
   void replace_root(std::uint64_t name_hash);
@@ -191,14 +183,13 @@ class Table {
   // The boot marks of the owners that age() has removed, each with the number of calls since then.
   std::map<std::uint64_t, unsigned> expired_;
   std::set<PeerRef> behind_;
-  std::set<PeerRef> announcers_;
   // When filters have ended, by a hash of the literal name or of the pattern's first segment. The
   // hash has only 16 bits, which bounds the size.
   std::map<std::uint16_t, MonoTime> ended_at_;
   MonoTime applied_at_ = {};
   std::size_t names_ = 0;
   std::size_t forbidding_ = 0;  // This counts the owners that forbid routes.
-  std::size_t unusable_ = 0;    // This counts the `sees_older_peer` and `truncated` that are set.
+  std::size_t truncated_ = 0;   // This counts the owners whose entries are truncated.
 };
 
 }  // namespace canopy::interest

@@ -14,12 +14,6 @@ std::uint32_t age_ms(MonoTime since, MonoTime now) {
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
 }
 
-void write_restrictions(const Restrictions& restrictions, pb::Update& to) {
-  to.set_sees_older_peer(restrictions.sees_older_peer);
-  to.set_forbids_routes(restrictions.forbids_routes);
-  to.set_needs_single_updates(restrictions.needs_single_updates);
-}
-
 void write_owner(const PeerDescriptor& peer, pb::Owner& to) {
   to.set_id(id_text(peer.id));
   to.set_incarnation(peer.incarnation);
@@ -45,34 +39,20 @@ void write_filter(const Filter& filter, pb::Filter& to) {
   to.set_log(filter.log);
   to.set_identity(filter.identity);
   to.set_at_most_once(filter.at_most_once);
-
-  to.set_direct(filter.kind == FilterKind::direct);
-  to.set_route(filter.is_route());
-  to.set_treeless(filter.kind == FilterKind::route_only);
-
-  to.set_provisional(filter.stage == FilterStage::provisional);
-  to.set_away(filter.is_away());
-  // Older releases would misuse two kinds of filter, so those must look inactive to them. Up to
-  // 0.2.0 they know no routes, and up to 0.5.0 they would send to a member that is away.
-  if (filter.is_literal_route()) {
-    to.set_route_active(filter.is_active());
-  } else {
-    const bool is_away_member = filter.is_away() && filter.kind == FilterKind::direct;
-    to.set_active(filter.is_active() && !is_away_member);
-  }
+  to.set_kind(static_cast<std::uint32_t>(filter.kind));
+  to.set_stage(static_cast<std::uint32_t>(filter.stage));
 }
 
 FilterKind kind_of(const pb::Filter& entry) noexcept {
   if (!entry.log().empty()) return FilterKind::log_subject;
-  if (entry.route())
-    return entry.treeless() && !entry.literal() ? FilterKind::route_only : FilterKind::route;
-  return entry.direct() ? FilterKind::direct : FilterKind::tree;
+  if (entry.kind() > static_cast<std::uint32_t>(FilterKind::direct)) return FilterKind::tree;
+  const auto kind = static_cast<FilterKind>(entry.kind());
+  return kind == FilterKind::route_only && entry.literal() ? FilterKind::route : kind;
 }
 
 FilterStage stage_of(const pb::Filter& entry) noexcept {
-  if (entry.away()) return FilterStage::away;
-  if (entry.active() || entry.route_active()) return FilterStage::active;
-  return entry.provisional() ? FilterStage::provisional : FilterStage::inactive;
+  if (entry.stage() > static_cast<std::uint32_t>(FilterStage::away)) return FilterStage::inactive;
+  return static_cast<FilterStage>(entry.stage());
 }
 
 Filter read_filter(const pb::Filter& entry) {

@@ -24,10 +24,6 @@ errc check_subjects(const CreateOptions& options) {
   return {};
 }
 
-boost::system::error_code too_old_for_subjects() {
-  return explained(errc::version, ErrorCause::old_gateway, "--subjects");
-}
-
 Buffer encode_subjects(const CreateOptions& options) {
   if (options.subjects.empty()) return {};
   durable::Subjects subjects;
@@ -81,7 +77,7 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
   }
   if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
   if (!options.subjects.empty() && !interest_.is_table_usable())
-    return done->complete(too_old_for_subjects(), {});
+    return done->fail(explained(errc::limit, ErrorCause::table_full, "the interest table is full"));
   const OnCreated complete = [this, name, options, done](boost::system::error_code error,
                                                          CreateResult result) {
     if (!error && result.existed) return compare_settings(name, options, result, done);
@@ -98,13 +94,12 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
   node_.after_input();
 }
 
-// The group may have existed without these subjects, and a root of an earlier version drops them.
+// The group may have existed without these subjects.
 void GroupAdmin::confirm_subjects(const wire::GroupName& name, const Buffer& subjects,
                                   CreateResult result, const OnCreated& done) {
   node_.scribe().look(
       name, [=, this](boost::system::error_code error, const wire::GroupState& state) mutable {
         result.subjects_differ = !error && state.subjects != subjects;
-        if (result.subjects_differ && !result.existed) error = too_old_for_subjects();
         if (error || result.subjects_differ) return done(error, result);
         interest_.introduce_log(name, subjects, [=] { done({}, result); });
       });

@@ -235,7 +235,7 @@ TEST_F(SharedWork, AMemberThatReturnsBeforeItsConfirmationJoinsOnce) {
     const std::uint64_t id = peer.add_filter(filter, &workers.emplace_back(), [&] { ++first; });
     peer.tick();
     peer.remove_filter(id);
-    ASSERT_EQ(peer.add_filter(filter, &workers.emplace_back(), [&] { ++second; }), id);
+    ASSERT_NE(peer.add_filter(filter, &workers.emplace_back(), [&] { ++second; }), id);
     net.run_for(5s);
     EXPECT_EQ(first, 0);
     EXPECT_EQ(second, 1);

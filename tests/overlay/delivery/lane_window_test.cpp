@@ -38,9 +38,8 @@ std::size_t lane_mib_with_budget(std::size_t budget_mib) {
   std::vector<channel::PendingBatch*> touched;
   std::vector<interest::pb::Delivery> sent;
   interest::Rounds rounds(host, {});
-  interest::SingleUpdates singles(host, table);
   NoOwner owner;
-  interest::Changes changes(host, table, rounds, singles, owner);
+  interest::Changes changes(host, table, rounds, owner);
   OverdueNotices notices(host, changes, {}, {});
   Dispatcher dispatcher(host, table, index, touched, notices,
                         [&](PeerRef, const interest::pb::Frame& frame, const Buffer&) {

@@ -29,13 +29,11 @@ struct TablePeer final : scribe::test::UpperLayer {
   }
 
   bool ignores(const wire::Multicast& message) const {
-    interest::pb::Update update;
-    return ignores_rounds && update.ParseFromString(std::string(message.body.view())) &&
-           !update.has_owner();
+    return ignores_rounds && message.group == interest::table_group_id();
   }
 
   scribe::test::Box& box;
-  bool ignores_rounds = false;  // but acknowledges them, as 0.3.0 does
+  bool ignores_rounds = false;  // but acknowledges them
   int missed = 0;
   Parts peer{{box.net.config.scribe, box.peer->pastry(), box.scribe(), box},
              std::make_shared<interest::Index>(),

@@ -1,4 +1,4 @@
-// Tables that differ without any report of a loss, and peers that ignore shared rounds.
+// Tables that differ without any report of a loss.
 #include <gtest/gtest.h>
 
 #include "overlay/delivery/counter_lookup.hpp"
@@ -37,16 +37,6 @@ class TableUpkeep : public testing::Test {
     std::uint64_t sum = 0;
     for (const TablePeer& peer : peers) sum += counter_of(peer.peer, "pattern.rounds");
     return sum;
-  }
-
-  // Its neighbours learn its features before it joins the table's group.
-  TablePeer& add_older_peer() {
-    scribe::test::Box& box = net.add("older");
-    for (TablePeer& peer : peers)
-      peer.peer.on_link(box.ref, wire::feature::interest_table | wire::feature::routes);
-    TablePeer& older = peers.emplace_back(box);
-    older.ignores_rounds = true;
-    return older;
   }
 
   scribe::test::MiniNet net{1};
@@ -90,49 +80,6 @@ TEST_F(TableUpkeep, AnEmptyTableNeedsNoRounds) {
   const std::uint64_t before = rounds();
   net.run_for(60s);
   EXPECT_EQ(rounds(), before);
-}
-
-TEST_F(TableUpkeep, AnOlderPeerThatArrivesAmidSharedRoundsMissesNothing) {
-  const TablePeer* older = nullptr;
-  std::vector<std::string> active;
-  // The owners' branch is slow, so that their changes are on their way for a while.
-  net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == leaves.at(0)->box.ref && holds_alternative<wire::InterestData>(message) ? 100ms
-                                                                                           : 0ms;
-  };
-  for (int step = 0; step < 200; ++step, net.run_for(5ms)) {
-    const std::string pattern = "a." + std::to_string(step) + ".>";
-    leaves.at(static_cast<std::size_t>(step % 3))
-        ->peer.add_filter({{pattern, "ann"}}, nullptr, [&, pattern] { active.push_back(pattern); });
-    if (step == 50) older = &add_older_peer();
-    if (!older || older->peer.index().state() != interest::Index::State::current) continue;
-    for (const std::string& each : active) ASSERT_TRUE(has(*older, each)) << each;
-  }
-  net.run_for(60s);
-  ASSERT_EQ(active.size(), 200U);
-  for (const std::string& each : active) EXPECT_TRUE(has(*older, each)) << each;
-}
-
-TEST_F(TableUpkeep, OnePeerAnnouncesAnOlderOneUntilThatHasGone) {
-  const TablePeer& older = add_older_peer();
-  net.run_for(45s);
-  std::set<Id> senders;
-  net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    if (const auto* multicast = get_if<wire::Multicast>(&message))
-      senders.insert(multicast->id.publisher);
-    return false;
-  };
-  net.run_for(25s);
-  EXPECT_EQ(senders.size(), 1U);
-  add(*leaves.at(0), "a.>");
-
-  net.kill(older.box.ref);
-  for (TablePeer& peer : peers)
-    if (&peer != &older) peer.peer.on_link(older.box.ref, std::nullopt);
-  const std::uint64_t before = rounds();
-  for (int second = 0; second < 90; ++second, net.run_for(1s))
-    ASSERT_TRUE(has(*leaves.at(1), "a.>"));
-  EXPECT_GT(rounds(), before);
 }
 
 }  // namespace

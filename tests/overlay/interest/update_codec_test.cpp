@@ -28,17 +28,12 @@ TEST(UpdateCodec, KeepsEveryKindAndStage) {
   }
 }
 
-TEST(UpdateCodec, HidesALiteralRouteFromOlderReleases) {
-  const pb::Filter entry = written_filter(FilterKind::route, FilterStage::active, true);
-  EXPECT_FALSE(entry.active());
-  EXPECT_TRUE(entry.route_active());
-  EXPECT_EQ(stage_of(entry), FilterStage::active);
-  EXPECT_TRUE(written_filter(FilterKind::route, FilterStage::active).active());
-}
-
-TEST(UpdateCodec, HidesAMemberThatIsAwayFromOlderReleases) {
-  EXPECT_FALSE(written_filter(FilterKind::direct, FilterStage::away).active());
-  EXPECT_TRUE(written_filter(FilterKind::tree, FilterStage::away).active());
+TEST(UpdateCodec, ReadsUnknownValuesAsAnInactivePattern) {
+  pb::Filter entry;
+  entry.set_kind(256);
+  entry.set_stage(258);
+  EXPECT_EQ(kind_of(entry), FilterKind::tree);
+  EXPECT_EQ(stage_of(entry), FilterStage::inactive);
 }
 
 TEST(UpdateCodec, ReadsNoLiteralRouteWithoutATree) {

@@ -1,5 +1,5 @@
 // The interface of this folder: a peer's part in all directories, as publisher and as subscriber.
-// Created groups and older peers need directories; other messages use the interest table.
+// Created groups and a bypassed table need directories; other messages use the interest table.
 //
 // No I/O. Not thread-safe. Scribe must not run completions after this object is destroyed.
 #pragma once

@@ -3,7 +3,7 @@
 //
 // Names with the same creator and first segment share a directory, which is a pair of internal
 // groups. Publishers announce group names to the one, and subscribers send new patterns to the
-// other. To Scribe both are ordinary groups, so any peer of any version can be their root.
+// other. To Scribe both are ordinary groups, so any peer can be their root.
 #pragma once
 
 #include <optional>
