@@ -135,8 +135,7 @@ struct MemberName {
 struct Presence {
   std::uint64_t members = 0;
   // Else about so many: some may be counted twice or not at all, as peers of the tree
-  // change their places, part of it was lost within the last minute, or has peers of an
-  // earlier version.
+  // change their places, or part of it was lost within the last minute.
   bool complete = false;
   std::vector<MemberName> joined;
   std::vector<MemberName> left;

@@ -210,8 +210,8 @@ class Node {
   // peer's subscriptions, take turns. One with a backlog is passed over if another has none.
   //
   // Messages that are sent together travel in batches. A member does not take one twice. Two
-  // members may have it if the first is declared dead before it has answered, or if the tree has a
-  // peer of an earlier release. A member may have it although this says timed_out.
+  // members may have it if the first is declared dead before it has answered.
+  // A member may have it although this says timed_out.
   //
   // Completion: void(error_code, AnycastResult). bad_name, too_large, no_member
   // (nobody is willing, or none of the 256 nearest nodes), timed_out.

@@ -368,7 +368,6 @@ void Overlay::skip_timeouts() {
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
-  if (state_ < NodeState::active) definitions_.connected(hello);
   bootstrap_.connected(peer, hello);
   // After a wide outage, Pastry may have forgotten a leaf among all the failed peers. It takes the
   // leaf back once that answers.
@@ -405,14 +404,13 @@ void Overlay::input_handled() {
 }
 
 void Overlay::activated() {
-  definitions_.activated();
   bootstrap_.activated();
   monitor_.start();
 }
 
 // Whoever sees the node start may stop another one, which could hold the only other copies.
 bool Overlay::awaits_copies() {
-  return state_ == NodeState::active && (!peer_.scribe().has_caught_up() || definitions_.is_busy());
+  return state_ == NodeState::active && !peer_.scribe().has_caught_up();
 }
 
 void Overlay::finish_start() {

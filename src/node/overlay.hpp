@@ -33,7 +33,6 @@
 #include "node/bootstrap/neighbor_watch.hpp"
 #include "node/census_taker.hpp"
 #include "node/client/shared_queue.hpp"
-#include "node/definition_fetcher.hpp"
 #include "node/diagnostics/doctor.hpp"
 #include "node/diagnostics/monitor.hpp"
 #include "node/disk/cluster_record.hpp"
@@ -240,7 +239,6 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   NeighborWatch neighbors_;
   CensusTaker census_{context(), peer_.durable(), neighbors_.gone()};
   TrafficSurvey traffic_{context(), peer_.durable(), census_, peer_.memberships()};
-  DefinitionFetcher definitions_{context(), peer_.durable().transport};
   Doctor doctor_;
   HealthMonitor monitor_;
   GroupRecord groups_kept_;

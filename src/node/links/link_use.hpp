@@ -9,7 +9,6 @@
 
 #include <boost/system/error_code.hpp>
 
-#include "base/fifo.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "node/links/fragments.hpp"
@@ -44,10 +43,8 @@ struct LinkUse {
   PeerEntry* challenged = nullptr;  // waits until this peer answers or does not
   bool handshake_counted = false;
   bool wants_settings = false;
-  bool given_up = false;            // for want of progress
-  std::weak_ptr<Link> successor;    // waits with reading until this link has been read to its end
-  std::uint64_t features = 0;       // the bits of wire::feature that both ends support
-  Fifo<wire::Message> split_batch;  // the unsent part of a batch, for a peer without flow control
+  bool given_up = false;          // for want of progress
+  std::weak_ptr<Link> successor;  // waits with reading until this link has been read to its end
   Fragmenter large_frame;
   std::uint64_t bytes_sent = 0;
   std::optional<std::uint64_t> bytes_before;  // on earlier links; see Links::progress()
@@ -56,8 +53,6 @@ struct LinkUse {
   MonoTime established_at{};
   MonoTime last_used{};
   MonoTime redial_at{};  // no replacement is dialled before
-
-  bool supports(std::uint64_t feature) const noexcept { return (features & feature) != 0; }
 };
 
 }  // namespace canopy::net

@@ -28,29 +28,13 @@ constexpr unsigned accepts_per_turn = 64;
 // Larger bulk messages are sent in fragments.
 std::size_t whole_bytes_max(const Link& link) {
   const bool slow = link.budget() < SendBudget::bytes_max;
-  return slow && link.use.supports(wire::feature::fragments) ? 3 * link.budget() : SIZE_MAX;
+  return slow ? 3 * link.budget() : SIZE_MAX;
 }
 
-// Version 0.4.0 decodes a message more slowly if it has unknown fields.
-void remove_chain(wire::Message& message) {
-  if (auto* multicast = get_if<wire::Multicast>(&message)) multicast->chain = {};
-  if (auto* publish = get_if<wire::Publish>(&message)) publish->chain = {};
-}
-
-// The next message for the link. Batches are split here if the peer does not support them.
-std::optional<wire::Message> next_message(Link& link, Outbox& outbox) {
-  LinkUse& use = link.use;
-  if (use.large_frame.bytes_left() != 0)
-    return outbox.pop_beside(use.large_frame.lane(), whole_bytes_max(link));
-  if (use.split_batch.empty()) {
-    auto message = outbox.pop();
-    if (message && !use.supports(wire::feature::recovery)) remove_chain(*message);
-    if (!message || use.supports(wire::feature::flow_control)) return message;
-    for (wire::Message& part : wire::split_for_older_peer(*message))
-      use.split_batch.push(std::move(part));
-    if (use.split_batch.empty()) return message;
-  }
-  return use.split_batch.pop();
+std::optional<wire::Message> next_message(const Link& link, Outbox& outbox) {
+  const Fragmenter& large = link.use.large_frame;
+  return large.bytes_left() != 0 ? outbox.pop_beside(large.lane(), whole_bytes_max(link))
+                                 : outbox.pop();
 }
 
 Disconnect reason_of(StreamEnd::Kind kind) {
@@ -146,12 +130,12 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   if (!batch.empty()) link.use.last_used = mono_now();
   if (!batch.empty() && link.round_trip() >= wire::distant_round_trip)
     distant_used_at_ = link.use.last_used;
-  if (shutting_down_ && has_room() && outbox.empty() && link.use.split_batch.empty()) link.leave();
+  if (shutting_down_ && has_room() && outbox.empty()) link.leave();
 }
 
 bool Links::link_has_more(Link& link) {
   const LinkUse& use = link.use;
-  return shutting_down_ || use.large_frame.bytes_left() != 0 || !use.split_batch.empty() ||
+  return shutting_down_ || use.large_frame.bytes_left() != 0 ||
          (use.entry && !use.entry->outbox.empty());
 }
 
@@ -390,14 +374,9 @@ wire::LinkStatus Links::status(PeerRef peer) {
   if (entry && !entry->link && entry->greeting)
     return {.round_trip = entry->greeting->socket_round_trip()};
   if (!entry || !entry->link) return {.refused = entry && entry->refused};
-  const LinkUse& use = entry->link->use;
-  return {use.supports(wire::feature::flow_control),
-          use.bytes_sent,
-          use.supports(wire::feature::relay_plans),
-          entry->link->leaves_machine(),
-          entry->link->round_trip(),
-          use.supports(wire::feature::routes),
-          use.supports(wire::feature::recovery)};
+  return {.bytes_sent = entry->link->use.bytes_sent,
+          .remote = entry->link->leaves_machine(),
+          .round_trip = entry->link->round_trip()};
 }
 
 // The counts go on across links. Otherwise a frame that was lost with one link would seem to be

@@ -62,7 +62,6 @@ void Links::link_hello(Link& link, wire::Hello hello) {
   if (const auto reject = request.screen ? request.screen(hello) : events_.screen(hello))
     return refuse(link, *reject);
   link.use.wants_settings = (hello.features & wire::feature::wants_settings) != 0;
-  link.use.features = hello.features & self_.features;
   if (const auto reject = refusal_of(link, hello)) return refuse(link, *reject);
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
   const PeerRef peer = peers_.intern(hello.peer);

@@ -150,10 +150,10 @@ bool Carrier::will_bring(PeerRef peer, std::uint64_t load) const {
 }
 
 bool Carrier::paces(PeerRef peer) const {
-  return reaches(peer) && takes_masks(peer) && !recipients_.at(peer).missed_loads;
+  if (!reaches(peer)) return false;
+  const Recipient& recipient = recipients_.at(peer);
+  return recipient.next_load != 0 && !recipient.missed_loads;
 }
-
-bool Carrier::takes_masks(PeerRef peer) const { return recipients_.at(peer).next_load != 0; }
 
 bool Carrier::is_drained() const {
   return has_left(used_up_to_) && std::ranges::none_of(recipients_, [this](const auto& one) {
@@ -318,7 +318,7 @@ void Carrier::review() {
   reviews_ = (reviews_ + 1) % carrier_reviews_per_heartbeat;
   if (phase_ == Phase::running) {
     review_members();
-    if (is_drained()) unreported_.clear();  // Members up to 0.4.0 never report loads.
+    if (is_drained()) unreported_.clear();
     wasteful_reviews_ = is_wasteful() ? wasteful_reviews_ + 1 : 0;
     idle_reviews_ = !is_drained() || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
     if (wasteful_reviews_ > wasteful_reviews_max) {
@@ -344,7 +344,7 @@ void Carrier::review_members() {
   for (auto& [peer, recipient] : recipients_) {
     if (recipient.standing == Standing::outside) continue;
     ++members_;
-    // Members up to 0.4.0 never report loads, so their silence means nothing.
+    // A peer that is only invited has no loads to report yet.
     const bool reports_loads = recipient.next_load != 0;
     if (reports_loads) ++recipient.quiet_reviews;
     const bool is_silent = reports_loads && recipient.quiet_reviews > quiet_reviews_max;

@@ -35,8 +35,6 @@ class Carrier final : public scribe::LoanCarrier {
   LoadPlace add(const wire::NamedEntry& entry);
   // Whether the peer is among the receivers of the load.
   bool reaches(PeerRef peer, std::uint64_t load = UINT64_MAX) const;
-  // Whether the peer knows Delivery::load_mask. It must be a peer that the carrier reaches.
-  bool takes_masks(PeerRef peer) const;
   bool has_left(std::uint64_t load) const noexcept { return load <= sent_up_to_; }
   std::uint64_t next_load() const noexcept { return writer_.sealed_up_to() + 1; }
   void set_oldest_load(std::uint64_t load) noexcept { writer_.set_oldest(load); }
@@ -74,7 +72,7 @@ class Carrier final : public scribe::LoanCarrier {
     scribe::RecentBytes wanted;
     Standing standing = Standing::outside;
     std::optional<std::uint64_t> first_load;  // The loads from this one on reach it.
-    // It has reported that earlier loads have arrived or are lost. Releases up to 0.4.0 report 0.
+    // It has reported that earlier loads have arrived or are lost. It is 0 before any report.
     std::uint64_t next_load = 0;
     int quiet_reviews = 0;  // The reviews since `next_load` last grew.
     bool missed_loads = false;

@@ -3,8 +3,8 @@
 //     for channels:  u64 number | u32 count | named batch
 //     for loans:     u64 number | u32 0 | u64 oldest | u32 size | header of a LoanData | its body
 //
-// No channel will refer to a load before `oldest` again. Releases up to 0.4.0 ignore the second
-// form, which may also be empty. No I/O.
+// No channel will refer to a load before `oldest` again. The second form may also be empty.
+// No I/O.
 #pragma once
 
 #include <optional>

@@ -284,7 +284,7 @@ void Sender::send_frame(Channel& channel) {
   RunWriter runs(delivery);
   std::uint32_t count = 0;
   std::string mask;
-  const bool may_skip = first.load != 0 && carrier_.takes_masks(channel.receiver.peer);
+  const bool may_skip = first.load != 0;
   bool unhurried = channel.shared && !channel.is_common() && channel.receiver.peer != host_.self();
   const Copy* previous = nullptr;
   const std::size_t end = std::min(channel.sent + frame_copies_max, channel.copies.size());

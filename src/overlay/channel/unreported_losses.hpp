@@ -28,7 +28,6 @@ class UnreportedLosses {
   void report(std::uint64_t member, bool has_left, interest::pb::Frame& frame) {
     if (overrun_ != 0) add_count(member, overrun_, frame).set_congestion(true);
     if (may_have_missed_ && !has_left) {
-      // Releases up to 0.3.0 know only this field, and not the counts.
       frame.mutable_missed()->add_filters(member);
       if (dropped_ != 0) add_count(member, dropped_, frame);
     }

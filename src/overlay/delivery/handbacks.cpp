@@ -205,8 +205,7 @@ void Handbacks::close() {
   }
 }
 
-// Asks all neighbours with an empty Transfer. The first that agrees gets the work. Peers of 0.2.0
-// or earlier do not answer.
+// Asks all neighbours with an empty Transfer. The first that agrees gets the work.
 void Handbacks::seek_successor() {
   successor_ = {};
   interest::pb::Frame frame;

@@ -3,7 +3,7 @@
 //
 // A *line* is the queue of an origin's anycasts for one group, and `line` is the origin's number
 // for it. A member sends these messages only to an origin whose search named a line, and an origin
-// only to a member that has invited it. Older peers therefore get none.
+// only to a member that has invited it.
 #pragma once
 
 #include <cstdint>

@@ -103,7 +103,7 @@ FIELDS_OF(StreamUpdate) {
 
 FIELDS_OF(LoanCall) {
   SCALARS(group, serial, step, count, number, reign, last_id, ignore_subscribers);
-  SCALARS(takes_chains, drops);
+  SCALARS(drops);
   chain_fields(codec, value, proto);
   PART(origin);
   LIST(children, limit::peers);
@@ -242,7 +242,7 @@ FIELDS_OF(ChunkRange) {
   codec.bound(value.first, chunk_number_max, "first chunk");
 }
 
-// Except in a Chunk, the group's id is sent whole, because an older peer skips these messages.
+// Except in a Chunk, the group's id is sent whole.
 FIELDS_OF(PlanPlace) {
   PART(peer);
   SCALARS(version, from);

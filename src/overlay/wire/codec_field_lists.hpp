@@ -87,15 +87,6 @@ void count_field(Codec& /*codec*/, Struct& value, Proto& proto) {
 }
 
 template <class Codec, class Struct, class Proto>
-void life_field(Codec& /*codec*/, Struct& value, Proto& proto) {
-  if constexpr (Codec::writes) {
-    if (value.life) proto.set_life(*value.life);
-  } else if (proto.has_life()) {
-    value.life = proto.life();
-  }
-}
-
-template <class Codec, class Struct, class Proto>
 void chain_fields(Codec& codec, Struct& value, Proto& proto) {
   SCALAR_AS(chain_stream, chain.stream);
   SCALAR_AS(chain_index, chain.index);

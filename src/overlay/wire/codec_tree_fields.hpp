@@ -110,8 +110,7 @@ FIELDS_OF(JoinAck) {
   SCALAR_AS(stream_previous, stream.previous);
   OPTIONAL(loan);
   OPTIONAL(last);
-  life_field(codec, value, proto);
-  SCALARS(durable);
+  SCALARS(life, durable);
 }
 
 FIELDS_OF(JoinRefused) {
@@ -214,9 +213,8 @@ FIELDS_OF(GroupChangeReply) {
 }
 
 FIELDS_OF(AccessUpdate) {
-  SCALARS(group, durable);
+  SCALARS(group, life, durable);
   OPTIONAL(access);
-  life_field(codec, value, proto);
 }
 
 FIELDS_OF(AccessClaim) {

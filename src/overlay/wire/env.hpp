@@ -17,13 +17,9 @@ namespace canopy::wire {
 inline constexpr Duration distant_round_trip = std::chrono::milliseconds(8);
 
 struct LinkStatus {
-  bool flow_control = true;      // false once the peer is known not to support it
   std::uint64_t bytes_sent = 0;  // that have left the backlog; 0 if unknown
-  bool relay_plans = true;       // false once the peer is known not to support them
   bool remote = false;           // the link is known to leave this machine
   Duration round_trip{};         // of the path, without its queues; 0 if unknown
-  bool loans = true;             // false once the peer is known not to support them
-  bool recovery = true;          // false once the peer is known not to support it
   bool refused = false;          // the peer's machine has refused the latest connection
 };
 

@@ -43,8 +43,7 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
-// A batch's place among its publisher's messages to the group (scribe/recovery/README.md). Peers up
-// to version 0.4.0 drop it.
+// A batch's place among its publisher's messages to the group (scribe/recovery/README.md).
 struct Chain {
   std::uint64_t stream = 0;   // the sequence in the id of the stream's first message; 0 for none
   std::uint64_t index = 0;    // counts the stream's messages from 1
@@ -98,22 +97,22 @@ struct GroupState {
   std::string first_gateway = {};    // the name of a gateway of `first_store`, for error messages
   Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
   std::string created_by = {};       // the name of that peer, for people; it grants nothing
-  std::uint64_t log_created_ms = 0;  // Unix time; peers up to 0.2.0 leave it out
+  std::uint64_t log_created_ms = 0;  // Unix time; a stored state may lack it
   LoanRef loan = {};           // best-effort handover: its holder numbers on from `last_number`
   bool awaits_claims = false;  // handover: a loan of an earlier root may still be claimed
-  // The latest creates and deletes, so that no root carries out a late duplicate. Since 0.5.0.
+  // The latest creates and deletes, so that no root carries out a late duplicate.
   std::vector<std::uint64_t> requests = {};
   static constexpr std::size_t requests_max = 16;
-  // In a handover since 0.5.0; see scribe/recovery/ledgers.hpp.
+  // In a handover; see scribe/recovery/ledgers.hpp.
   std::uint32_t served_ms = 0;  // by the sender and the roots that handed over to it
   bool has_ledger = false;
-  // Ordered: the last position of a failed root that its successor has found. Since 0.5.0.
+  // Ordered: the last position of a failed root that its successor has found.
   Position recovered = {};
-  // Since 0.6.0. Unlike `life`, generations outlast tombstones (overlay/interest/README.md). Each
-  // creation has a higher one than the last, or 0 if an older peer has passed the state on.
+  // Unlike `life`, generations outlast tombstones (overlay/interest/README.md). Each
+  // creation has a higher one than the last, or 0 if the state was stored without one.
   std::uint32_t generation = 0;
   std::uint32_t deleted_generation = 0;  // the latest deleted one that the creation knew of
-  // Since 0.6.0, as boot marks. Unless `listing_root` is 0, these processes know of every recent
+  // These are boot marks. Unless `listing_root` is 0, these processes know of every recent
   // message that this root has acknowledged (scribe/recovery/README.md).
   std::uint64_t listing_root = 0;
   std::vector<std::uint64_t> publishers = {};
@@ -128,7 +127,7 @@ struct GroupState {
 };
 
 // The members in a node's subtree, itself included. The default stands for a
-// node that does not say: one of an earlier version.
+// node that has not said so yet.
 struct Membership {
   std::uint32_t members = 0;
   // Exact, but for who comes or goes just now: every branch says so, none was lost of

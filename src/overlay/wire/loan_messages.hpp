@@ -44,9 +44,8 @@ struct LoanCall {
   Buffer body = {};                 // The body of the message `last_id`.
   bool ignore_subscribers = false;  // See GroupState::ignore_subscribers.
   Peers children = {};
-  Chain chain = {};           // The chain of the message `last_id`.
-  bool takes_chains = false;  // A report says that batches may carry chains. Since 0.5.0.
-  bool drops = false;         // A report carries this for loan::spares_link().
+  Chain chain = {};    // The chain of the message `last_id`.
+  bool drops = false;  // A report carries this for loan::spares_link().
 
   LoanRef loan() const noexcept { return {origin, serial}; }
 };

@@ -58,7 +58,6 @@ struct GatewayData {
   Id key = {};           // its lane on the link; not transmitted
 };
 
-// Between peers with feature::interest_table.
 struct InterestData {
   Buffer header = {};  // a Frame of interest.proto
   Buffer body = {};

@@ -106,7 +106,7 @@ struct Multicast {
   Buffer body = {};
   Tracking tracking = {};
   // Best-effort: the epoch of its root, of which the later one is larger. Tells
-  // which of two messages is the later one; 0: the root is of an earlier version.
+  // which of two messages is the later one.
   std::uint64_t reign = 0;
   Asking asking = {};
   std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
@@ -211,7 +211,7 @@ struct StreamUpdate {
   Position last = {};  // as in JoinAck
 };
 
-// Between peers with feature::recovery. It can be routed to a group's root or, with the publisher's
+// It can be routed to a group's root or, with the publisher's
 // id as `group` and without an origin, to a publisher.
 struct RecoveryData {
   Id group = {};
@@ -230,7 +230,7 @@ struct CreditRequest {
   Id group = {};
   std::uint64_t mark = 0;
   bool ignore_subscribers = false;  // as in GroupState
-  bool draining = false;  // no more messages follow, so subscribers need no room; since 0.3.0
+  bool draining = false;            // no more messages follow, so subscribers need no room
 };
 
 // The sender's subtree has room for everything up to `mark`. A mark below the requested one means

@@ -28,7 +28,7 @@ struct Heartbeat {
   std::uint32_t number = 0;    // 0: wants no answer
   std::uint32_t echo = 0;      // 0: answers none
   std::uint32_t lease_ms = 0;  // with an echo: that the sender grants
-  std::uint32_t mark = 0;      // of the leaves that both should have; 0: does not say
+  std::uint32_t mark = 0;      // of the leaves that both should have; 0 until it is active
 };
 
 // Liveness and distance: the answer echoes the nonce.
@@ -54,7 +54,7 @@ struct LeafProbe {
   Peers leaves = {};
   Peers failed = {};
   std::uint32_t tuning_s = 0;  // as in ProbeReply
-  Peers lasting = {};          // the lasting leaves that are not in `leaves`; since 0.5.0
+  Peers lasting = {};          // the lasting leaves that are not in `leaves`
 };
 
 enum class StatePart : std::uint8_t {

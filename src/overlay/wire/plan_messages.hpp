@@ -50,7 +50,7 @@ struct PlanEntry {
   bool relays = true;         // It is willing to relay.
   std::uint64_t uplink = 0;   // The bytes per second that it has been seen to send.
   bool saturated = false;     // It cannot send faster than that.
-  std::uint64_t site = 0;     // See scribe/plan/sites.hpp. Releases before 0.3.0 send 0.
+  std::uint64_t site = 0;     // See scribe/plan/sites.hpp.
   bool drops = false;         // All of its subscribers drop, so nobody is to wait for its link.
 };
 

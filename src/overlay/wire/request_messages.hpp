@@ -33,8 +33,7 @@ struct AnycastBalance {
   bool alone = false;         // the group has only one member
 };
 
-// Asks a willing member for an AnycastInvitation instead of taking the message. An older peer
-// drops or ignores this part, so that the message is taken during the search.
+// Asks a willing member for an AnycastInvitation instead of taking the message.
 struct AnycastSender {
   std::uint64_t line = 0;  // the origin's number for it; 0: no invitation is wanted
   bool patient = false;    // members without room are to call the origin when they have some
@@ -52,7 +51,7 @@ struct Anycast {
   Peers to_visit = {};
   Buffer body = {};
   ProofRef proof = {};
-  std::uint32_t within_ms = 0;  // so long the origin waits; 0: it does not say
+  std::uint32_t within_ms = 0;  // so long the origin waits
   bool wants_reply = false;     // from the member that takes it
   Peers passed_over = {};       // members that have had it, and are not to have it again
   bool met_busy = false;        // others that do not take it now

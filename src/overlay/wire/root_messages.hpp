@@ -56,7 +56,7 @@ struct GroupChangeReply {
   std::uint16_t error = 0;              // canopy::errc, 0 = done
   std::vector<GroupState> states = {};  // the group as it is now; none if there is none
   bool deleted = false;                 // there is none because it was deleted
-  bool out_of_reach = false;            // or because its definition was not found; since 0.6.0
+  bool out_of_reach = false;            // or because its definition was not found
 };
 
 // --- Copies of a root's state ---
@@ -66,8 +66,8 @@ struct RootStates {
   std::uint32_t nonce = 0;
   bool handover = false;  // the receiver is to be the root from now on
   std::vector<GroupState> states = {};
-  std::vector<Id> forgotten = {};  // empty groups whose replicas can go; since 0.3.0
-  bool copies = false;             // the sender only holds them, and is not their root; since 0.5.0
+  std::vector<Id> forgotten = {};  // empty groups whose replicas can go
+  bool copies = false;             // the sender only holds them, and is not their root
 };
 
 struct RootStatesAck {
@@ -99,7 +99,7 @@ struct RootStateReply {
   // For so long yet a group that the sender does not know may have a tree.
   std::uint32_t bereft_for_ms = 0;
   bool handover = false;  // the sender has begun to hand the group over to the asker
-  // Since 0.5.0; see scribe/root/catch_up.hpp.
+  // See scribe/root/catch_up.hpp.
   bool catching_up = false;  // the sender may still lack states that it is to keep
   bool owes_copies = false;  // it has more states to send to the asker
 };

@@ -52,12 +52,6 @@ std::vector<Batched> singles_of(const Batched& batch) {
   return parts;
 }
 
-template <class Batched, class Variant>
-std::vector<Batched> singles_in(const Variant& message) {
-  const auto* batch = get_if<Batched>(&message);
-  return batch && batch->count > 1 ? singles_of(*batch) : std::vector<Batched>();
-}
-
 }  // namespace
 
 Publish slice(const Publish& batch, std::uint32_t first, std::uint32_t length) {
@@ -70,27 +64,5 @@ Multicast slice(const Multicast& batch, std::uint32_t first, std::uint32_t lengt
 
 std::vector<Publish> split(const Publish& batch) { return singles_of(batch); }
 std::vector<Multicast> split(const Multicast& batch) { return singles_of(batch); }
-
-std::vector<Message> split_for_older_peer(const Message& message) {
-  std::vector<Message> parts;
-  for (Multicast& part : singles_in<Multicast>(message)) parts.emplace_back(std::move(part));
-  for (Publish& part : singles_in<Publish>(message)) parts.emplace_back(std::move(part));
-  if (const auto* routed = get_if<Routed>(&message)) {
-    for (Publish& part : singles_in<Publish>(*routed->body)) {
-      Routed single = *routed;
-      single.hop_id = 0;
-      single.body = std::make_shared<const RoutedBody>(std::move(part));
-      parts.emplace_back(std::move(single));
-    }
-    // The acknowledgement of the last part's hop stands for that of the whole batch.
-    if (!parts.empty()) get<Routed>(parts.back()).hop_id = routed->hop_id;
-  } else if (const auto* relay = get_if<Relay>(&message); relay && relay->message) {
-    for (Message& part : split_for_older_peer(*relay->message)) {
-      parts.emplace_back(
-          Relay{relay->from, relay->to, std::make_shared<const Message>(std::move(part))});
-    }
-  }
-  return parts;
-}
 
 }  // namespace canopy::wire

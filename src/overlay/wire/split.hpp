@@ -23,8 +23,4 @@ Multicast slice(const Multicast& batch, std::uint32_t first, std::uint32_t lengt
 std::vector<Publish> split(const Publish& batch);
 std::vector<Multicast> split(const Multicast& batch);
 
-// Returns the single messages that replace this one for a peer without feature::flow_control, also
-// inside Routed and Relay. The result is empty if the message carries no batch.
-std::vector<Message> split_for_older_peer(const Message& message);
-
 }  // namespace canopy::wire

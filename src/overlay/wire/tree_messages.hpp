@@ -16,7 +16,7 @@ namespace canopy::wire {
 
 // What a child says of itself. Only members need a right to be in the tree.
 enum class Claim : std::uint8_t {
-  none = 0,     // it is of a version that knows no access lists
+  none = 0,     // no peer sends this, and it grants nothing
   carries = 1,  // for others
   member = 2,
 };
@@ -50,8 +50,7 @@ struct JoinAck {
   AccessRef access = {};    // the group's
   Membership counted = {};  // as the JOIN had it, or a later word: so the child is counted
   Position last = {};       // the stamp of the latest message that the sender knows of
-  // The group's, which the list is of; none: the sender does not say.
-  std::optional<std::uint32_t> life = {};
+  std::uint32_t life = 0;   // the group's, which the list is of
   StreamState stream = {};
   bool durable = false;
   LoanRef loan = {};
@@ -71,7 +70,7 @@ struct JoinRefused {
   Id group = {};
   std::uint32_t nonce = 0;
   JoinRefusal reason = JoinRefusal::loop;
-  // Of a deleted group, since 0.3.0: its last position, or with epoch 0 its last loss number.
+  // Of a deleted group: its last position, or with epoch 0 its last loss number.
   Position last = {};
   // The sender is outside the tree: it has no room for the group, or cannot tell where it ended.
   bool cut_off = false;
@@ -109,8 +108,8 @@ struct Leave {
 struct AccessUpdate {
   Id group = {};
   AccessRef access = {};
-  std::optional<std::uint32_t> life = {};  // as in JoinAck
-  bool durable = false;                    // a create can make a group with members durable
+  std::uint32_t life = 0;  // as in JoinAck
+  bool durable = false;    // a create can make a group with members durable
 };
 
 // What the sender, a child, is in the group, by the list with this mark (0: none).

@@ -53,7 +53,7 @@ struct SubscriberSetup {
   bool last = false;
   bool direct = false;
   std::string token = {};
-  bool has_cursor = true;  // otherwise it resumes only by its position, as older clients do
+  bool has_cursor = true;  // otherwise it resumes only by its position
 };
 
 struct SendSetup {

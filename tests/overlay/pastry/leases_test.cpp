@@ -165,7 +165,7 @@ TEST_F(LeasesTest, NeighboursThatStayAtOddsCompareTheirLeaves) {
   EXPECT_TRUE(env.all<wire::LeafProbe>().empty());
   env.time += config.heartbeat_interval / 2;
   leases.on_heartbeat(left, {0, 0, 0, 0});
-  EXPECT_TRUE(env.all<wire::LeafProbe>().empty()) << "a peer of an earlier version says nothing";
+  EXPECT_TRUE(env.all<wire::LeafProbe>().empty()) << "a peer that is not active sends no mark";
   leases.on_heartbeat(left, {0, 0, 0, other});
   ASSERT_EQ(env.all<wire::LeafProbe>().size(), 1U);
   EXPECT_EQ(env.last_receiver<wire::LeafProbe>(), left);
@@ -218,7 +218,7 @@ TEST_F(LeasesTest, AProbeWithoutAnswerIsFollowedByAnotherQuestion) {
 TEST_F(LeasesTest, APeerThatEchoesNothingGrantsByItsAnswersToProbes) {
   leases.answered(left, env.time);
   leases.answered(right, env.time);
-  EXPECT_TRUE(leases.held()) << "it is of an earlier version";
+  EXPECT_TRUE(leases.held());
 }
 
 TEST_F(LeasesTest, AnAnsweredProbeOfLeavesRenews) {

@@ -77,7 +77,6 @@ class Box final : public wire::Env, public Events {
   void gap(const Id& group, const Missed& missed) override;
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void presence(const Id& group, const Presence& presence) override;
-  bool allows_loans() override { return ring_is_current; }
   AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override;
   bool anycast(const wire::Anycast& message) override;
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override;
@@ -97,7 +96,6 @@ class Box final : public wire::Env, public Events {
   bool alive = true;
   bool hung = false;
   bool willing = true;                  // to take anycasts
-  bool ring_is_current = false;         // it has no peer of an earlier release
   bool reads = true;                    // otherwise its anycasts are a backlog
   std::uint32_t capacity = UINT32_MAX;  // for that backlog, or for the requests that it has
   std::map<PeerRef, std::size_t> backlogs;

@@ -41,23 +41,20 @@ TEST(Batch, AnAcceptedMutationIsReadWithinItsBounds) {
     EXPECT_FALSE(is_batch(numbered_batch(0, 5).body.view(), count));
 }
 
-TEST(Batch, AnOlderPeerGetsAChainOfSingleMessagesWithOneAcknowledgement) {
+TEST(Batch, SplitsIntoAChainOfSingleMessagesWithOneAcknowledgement) {
   const Publish batch{.id = {{}, 1, 12},
                       .ack = AckMode::root,
                       .after = 4,
                       .body = numbered_batch(0, 3).body,
                       .count = 3};
-  const auto parts =
-      split_for_older_peer(Routed{.hop_id = 9, .body = std::make_shared<const RoutedBody>(batch)});
+  const std::vector<Publish> parts = split(batch);
   ASSERT_EQ(parts.size(), 3U);
   for (std::uint32_t i = 0; i < 3; ++i) {
-    const auto& routed = get<Routed>(parts[i]);
-    const auto& single = get<Publish>(*routed.body);
+    const Publish& single = parts[i];
     EXPECT_EQ(single.id.sequence, 10 + i);
     EXPECT_EQ(single.after, i == 0 ? 4 : 9 + i);
     EXPECT_EQ(single.body, numbered_batch(i, 1).body);
     EXPECT_EQ(single.ack, i == 2 ? AckMode::root : AckMode::none);
-    EXPECT_EQ(routed.hop_id, i == 2 ? 9U : 0U);
   }
 }
 

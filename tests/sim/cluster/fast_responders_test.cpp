@@ -113,20 +113,6 @@ TEST_F(FastResponders, SeveralRequestersGetEachReplyWithFewOffers) {
   EXPECT_LT(cluster->simulation().peer(other).scribe().counters().anycast_offers, 2000U);
 }
 
-TEST_F(FastResponders, TheSearchesOfOlderReleasesKeepItsLimit) {
-  const auto& responder = respond(1, quick);
-  ask(2000, requester);
-  await_replies(1s);
-  // From now on, requesters make no offers, and their searches deliver the requests.
-  const scribe::Config& shared = cluster->simulation().peer(2).scribe().config();
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
-  const_cast<scribe::Config&>(shared).balances_anycasts = false;
-  ask(10, 2);
-  await_replies(3s);
-  EXPECT_EQ(numbers(responder).size(), 2010U);
-  EXPECT_EQ(most_at_once(responder), 1U);
-}
-
 TEST_F(FastResponders, LostAndRepeatedFramesExecuteNothingTwice) {
   begin_burst();
   cluster->degrade_links({.loss = 0.02, .duplication = 0.05, .reordering_max = 2ms}, 100ms);

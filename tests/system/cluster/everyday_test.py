@@ -25,7 +25,7 @@ def run_seeds(seeds, steps):
 
 
 class Everyday(unittest.TestCase):
-    """Version 0.4.0 loses messages in each of the five named situations."""
+    """Each of the five named situations loses messages unless they are recovered."""
 
     @classmethod
     def setUpClass(cls):

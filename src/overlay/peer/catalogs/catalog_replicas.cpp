@@ -36,7 +36,7 @@ std::function<void(Certainty)> after_all(std::size_t count, std::function<void(C
 }
 
 Certainty certainty_in(const durable::Answer& answer) {
-  // Only a timeout leaves a doubt. Other errors are refusals, such as those of older peers.
+  // Only a timeout leaves a doubt. Other errors are refusals.
   if (durable::error_of(answer) == errc::timed_out) return Certainty::doubtful;
   return static_cast<Certainty>(
       std::min(answer.catalog().certainty(), static_cast<std::uint32_t>(Certainty::doubtful)));

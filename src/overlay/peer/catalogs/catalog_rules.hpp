@@ -19,7 +19,7 @@ inline bool is_catalog(std::string_view content) noexcept {
 // A job with this name gets a catalog only from a peer that has a majority of its neighbours.
 inline constexpr const char* majority_subscriber = "files with majority";
 
-// The file jobs of every release give their subscriptions one of these names.
+// File jobs give their subscriptions one of these names.
 inline bool is_file_subscriber(std::string_view name) noexcept {
   return name == "canopy file" || name == "files" || name == majority_subscriber;
 }

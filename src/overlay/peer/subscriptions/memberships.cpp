@@ -418,7 +418,7 @@ void Memberships::verify_position(const Id& id, const Group& group, const Follow
     const auto [current, found] = find(id, weak.lock());
     const scribe::OrderHistory* history = scribe_.history(id);
     if (!found || !history) return;
-    // A root of an earlier version does not give its position.
+    // If the root's answer is of another epoch or has failed, this node's history decides.
     if (after <= (root.closed.epoch == after.epoch ? root.closed : history->end())) return;
     found->restart(after, start, history, translation(*current));
     if (found->claim_last()) begin_last(id, *found);

@@ -104,7 +104,8 @@ class Events : public NameMemory {
   // The gateway through which store() reaches the log, if it is known. Must not call Scribe.
   virtual PeerRef log_gateway(const Id& /*group*/) { return {}; }
 
-  // Whether every peer of the ring supports loans. Must not call Scribe.
+  // Whether publishers may bypass roots, which they may not while a peer limits rates. Must not
+  // call Scribe.
   virtual bool allows_loans() { return false; }
   // Whether other peers may hold loans. One that is starting cannot rule that out.
   virtual bool expects_loans() { return false; }

@@ -15,7 +15,7 @@ constexpr Duration remote_window_time_max = std::chrono::seconds(4);
 constexpr int round_trips_per_window = 8;
 // The first window sustains this rate (400 Mbit/s) over one round trip.
 constexpr std::size_t first_bytes_per_microsecond = 50;
-// Before its children have answered, a root assumes the largest window of releases before 0.3.0.
+// Before its children have answered, a root does not know how large a window they can take.
 constexpr std::size_t first_window_max = std::size_t{8} << 20;
 
 }  // namespace

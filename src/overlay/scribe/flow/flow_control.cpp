@@ -156,8 +156,7 @@ void FlowControl::watch_link(const Group& group, const Id& id, PeerRef child) {
   if (backlog < shared_backlog_min(config) || !config.uses_windows) return;
   const std::size_t own = core_.pastry.group_backlog(child, id);
   if (own < quiet_bytes_max && backlog < config.window_budget) return;
-  if (backlog - own < shared_backlog_min(config) || !core_.pastry.link_status(child).flow_control)
-    return;
+  if (backlog - own < shared_backlog_min(config)) return;
   if (std::ranges::count(backlogged_, child) == 0) backlogged_.push_back(child);
   // The link is far beyond full, and this group has only a small part of its backlog.
   const bool overrun = backlog >= config.window_budget / 2 && own < backlog / 16;
@@ -169,11 +168,10 @@ void FlowControl::on_data(PeerRef from, const Id& id, std::size_t bytes) {
   if (!intake_) intake_ = std::make_unique<IntakeMeter>(core_.config.flow);
   for (const PeerRef sender : intake_->add(from, id, bytes, core_.now())) {
     // This credit is for the link, and names no group.
-    if (core_.pastry.link_status(sender).flow_control) core_.send(sender, wire::Credit{});
+    core_.send(sender, wire::Credit{});
   }
 }
 
-// Parents before 0.3.0 ignore a window that they have not asked for.
 void FlowControl::offer_window(const Group& group, const Id& id, Stream& stream) {
   if (!group.parent() || core_.now() < stream.offered_at + core_.config.flow.period / 2) return;
   stream.offered_at = core_.now();
@@ -209,9 +207,7 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
   stream.in_flight += mark.bytes;
   stream.marks.push_back(mark);
   for (const Child& entry : group.children) {
-    if (entry.peer == mark.parent || !group.may_get(entry) ||
-        !core_.pastry.link_status(entry.peer).flow_control)
-      continue;
+    if (entry.peer == mark.parent || !group.may_get(entry)) continue;
     ChildCredit& child = stream.children[entry.peer];
     // A lagging child that has stopped answering gets only repeats of its latest mark.
     const bool is_silent =
@@ -383,9 +379,7 @@ void FlowControl::forward(const Group& group, PeerRef child, const wire::Multica
   const bool lagging = credit && credit->is_lagging();
   // A carrier's users resend what the child has missed. The empty loads show them that.
   if (lagging && message.body.size() > empty_load_bytes && is_carrier(*group.name())) return;
-  // The first test is implied by the second, but spares most messages the look at the link.
-  if (is_congested(child, false) &&
-      is_congested(child, !lagging && core_.pastry.link_status(child).flow_control)) {
+  if (is_congested(child, !lagging)) {
     ChildCredit& behind = activate(group, message.group).children[child];
     set_pace(group, child, behind, Pace::lagging);
     if (behind.dropped) core_.counters.congestion_drops += behind.dropped->count;

@@ -128,13 +128,9 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
 }
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
-  loan.has_older_peer |= !call.takes_chains;
   if (from == loan.root) loan.spares_root = call.drops;
   const bool is_member = call.count != 0;
-  if (is_member) {
-    sender_.contact(from).takes_chains = call.takes_chains;
-    sender_.add_member(loan, from, call.drops);
-  }
+  if (is_member) sender_.add_member(loan, from, call.drops);
   review_audience(loan);
   if (loan.members.size() > core_.config.loan_members_max ||
       loan.reported.size() + loan.awaited.size() > tree_peers_max)
@@ -215,12 +211,9 @@ bool Borrower::is_eager() const {
          (is_crowded(core_) && prefers_carrier());
 }
 
-// Whether the group must return to its root for a relay plan. Peers of version 0.4.0 and earlier
-// take no batches from a carrier. Nor can they restore the order if a loan overtakes its tree,
-// which happens when many groups fill their roots' links.
+// Whether the group must return to its root for a relay plan.
 bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
   const bool is_burst = loan.load->is_burst(core_.config, bytes, core_.now());
-  if (loan.has_older_peer && (is_burst || is_crowded(core_) || prefers_carrier())) return true;
   const bool may_carry = prefers_carrier() || (loan.spares_root && core_.events.carrier());
   if (is_burst && may_carry) crowding_of(core_).expect_burst();
   return !(is_crowded(core_) && may_carry) && loan.load->is_busy(core_.config, bytes, core_.now());

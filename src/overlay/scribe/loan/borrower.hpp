@@ -40,13 +40,12 @@ class Borrower {
   struct Loan : Sender::Stream {
     wire::GroupName name;
     Phase phase = Phase::asking;
-    bool waited_for = false;      // A publish has been told Way::wait, and must be resumed.
-    bool claiming = false;        // The root may have gone, and none has adopted the loan yet.
-    bool has_older_peer = false;  // Its tree has a peer of version 0.4.0 or earlier.
-    bool spares_root = false;     // The root has reported spares_link().
-    bool takes_early = false;     // The latest `take` followed unacknowledged publishes.
-    std::uint32_t claims = 0;     // This numbers the claims, so that old answers are ignored.
-    unsigned reviews = 0;         // The reviews in this phase, or since the latest publish.
+    bool waited_for = false;   // A publish has been told Way::wait, and must be resumed.
+    bool claiming = false;     // The root may have gone, and none has adopted the loan yet.
+    bool spares_root = false;  // The root has reported spares_link().
+    bool takes_early = false;  // The latest `take` followed unacknowledged publishes.
+    std::uint32_t claims = 0;  // This numbers the claims, so that old answers are ignored.
+    unsigned reviews = 0;      // The reviews in this phase, or since the latest publish.
     MonoTime claimed_at = {};
     MonoTime call_at = never;  // The claim or the return is routed again at this time.
     std::uint64_t deposited_id = 0;

@@ -38,7 +38,6 @@ Enrolments::Enrolment& Enrolments::enrol(const Group& group, const Id& id) {
 void Enrolments::report(const Group& group, const Id& id, const wire::LoanRef& loan) {
   wire::LoanCall call = call_of(id, loan, step::report);
   call.count = group.is_member() ? 1 : 0;
-  call.takes_chains = true;
   call.drops = spares_link(core_.config, group);
   for (const Child& child : group.children)
     if (group.may_get(child) && call.children.size() < wire::limit::peers)

@@ -12,7 +12,7 @@ namespace canopy::scribe::loan {
 
 namespace step = wire::loan_step;
 
-// These flags are in the count of an `ask`. Roots of version 0.4.0 and earlier ignore them.
+// These flags are in the count of an `ask`.
 namespace ask_flag {
 // The borrower's carrier can replace the group's relay plan.
 inline constexpr std::uint32_t replaces_plan = 1;

@@ -20,11 +20,9 @@ struct Batch {
   static constexpr std::uint32_t in_routes = 2;
   static constexpr std::uint32_t unhurried = 4;            // Nobody waits for the receipt.
   static constexpr std::uint32_t ignores_subscribers = 8;  // This is as in wire::GroupState.
-  // The record has a chain. Only members since 0.5.0 can read it.
-  static constexpr std::uint32_t chained = 16;
-  static constexpr std::uint32_t skips = 32;  // The member is not to wait for earlier batches.
+  static constexpr std::uint32_t skips = 16;  // The member is not to wait for earlier batches.
   // Some of those were left out for want of room. Others that are missing can be recovered.
-  static constexpr std::uint32_t after_congestion = 64;
+  static constexpr std::uint32_t after_congestion = 32;
 
   std::uint32_t serial = 0;  // This identifies the loan among those of its borrower.
   std::uint64_t index = 0;   // This counts the loan's batches from 0.
@@ -74,7 +72,7 @@ struct Echo {
 
 void fields(auto& codec, Batch& r) {
   codec(r.serial, r.index, r.number, r.reign, r.last_id, r.count, r.flags, r.size);
-  if ((r.flags & Batch::chained) != 0) codec(r.chain.stream, r.chain.index, r.chain.skipped);
+  codec(r.chain.stream, r.chain.index, r.chain.skipped);
 }
 void fields(auto& codec, Sync& r) { codec(r.serial, r.first, r.end, r.number, r.probe, r.closed); }
 void fields(auto& codec, Beat& r) { codec(r.as_root, r.as_member); }

@@ -182,13 +182,13 @@ void Sender::offer_to_carrier(Stream& stream) {
   if (!carrier) return;
   const bool is_taken = carrier->takes({peers.data(), peers.size()}, kept.message.body.size());
   if (!is_taken) return;
-  const Buffer& record = encoder_.encode(batch_of(stream, stream.end() - 1, Batch::chained));
+  const Buffer& record = encoder_.encode(batch_of(stream, stream.end() - 1, 0));
   kept.load = carrier->add_record(record.view(), kept.message.body.view());
 }
 
 // Whether the carrier is still to bring this load to the peer.
 bool Sender::is_on_carrier(std::uint64_t load, const Contact& to) const {
-  const LoanCarrier* carrier = load != 0 && to.takes_chains ? core_.events.carrier() : nullptr;
+  const LoanCarrier* carrier = load != 0 ? core_.events.carrier() : nullptr;
   return carrier && carrier->will_bring(to.peer, load);
 }
 
@@ -207,9 +207,7 @@ void Sender::transmit(const Stream& stream, Member& member) {
       member.carried = true;
       continue;
     }
-    const Batch batch = batch_of(
-        stream, member.sent,
-        (awaits(kept, to) ? 0 : Batch::unhurried) | (to.takes_chains ? Batch::chained : 0));
+    const Batch batch = batch_of(stream, member.sent, awaits(kept, to) ? 0 : Batch::unhurried);
     const Buffer& record = encoder_.encode(batch);
     if (to.peer != core_.self) core_.counters.multicasts_sent += message.count;
     // A full link takes turns among groups, and all bundles together would get one group's share.
@@ -232,8 +230,7 @@ void Sender::transmit(const Stream& stream, Member& member) {
 // link's backlog has a limit. Above that, the batch waits until the next one replaces it.
 void Sender::transmit_to_lagging(Stream& stream, Member& member) {
   const Outgoing& message = stream.kept.back().message;
-  const Batch batch =
-      batch_of(stream, stream.end() - 1, Batch::unhurried | Batch::chained | Batch::skips);
+  const Batch batch = batch_of(stream, stream.end() - 1, Batch::unhurried | Batch::skips);
   if (member.skipped) core_.counters.congestion_drops += message.count;
   member.has_omitted |= member.skipped;
   get_or_make(stream.newest) = {batch, message.body};

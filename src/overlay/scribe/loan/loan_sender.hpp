@@ -39,10 +39,8 @@ class Sender {
   // A peer that is a root or member in any of this node's loans.
   struct Contact {
     PeerRef peer;
-    bool may_drop = false;  // One of its memberships has dropped since it last had none.
-    bool remote = false;    // It is on another machine.
-    // It has version 0.5.0 or later, and so takes chained batches and those of a carrier.
-    bool takes_chains = false;
+    bool may_drop = false;        // One of its memberships has dropped since it last had none.
+    bool remote = false;          // It is on another machine.
     bool bundled = false;         // It is in `bundled_`.
     std::size_t memberships = 0;  // The number of Members that point to it.
     std::size_t batches = 0;      // The number of its unconfirmed batches.

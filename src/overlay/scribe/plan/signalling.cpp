@@ -11,8 +11,7 @@ constexpr std::size_t peers_per_message = 96;
 }  // namespace
 
 bool Signalling::may_invite(const Group& group, const Child& child) const {
-  return child.acknowledged && (child.cleared || !restricts_joining(group.list())) &&
-         core_.pastry.link_status(child.peer).relay_plans;
+  return child.acknowledged && (child.cleared || !restricts_joining(group.list()));
 }
 
 // The barriers let children notice the loss of the latest chunks.

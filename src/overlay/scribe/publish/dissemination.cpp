@@ -30,7 +30,7 @@ bool is_known(const Group& group, const wire::Publish& publish) {
   return group.order ? group.order->has(publish) : group.has_seen(publish.id);
 }
 
-// A retry overlaps in part if a peer of an earlier version carried the batch as single messages.
+// A retry overlaps in part if its publisher has cut the batch differently before.
 bool is_partly_known(const Group& group, const wire::Publish& publish) {
   if (!group.order) return group.has_seen_part(publish.id, publish.count);
   return publish.count > 1 && !group.order->knows(publish.id) &&

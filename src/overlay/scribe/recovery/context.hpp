@@ -50,12 +50,9 @@ struct Context {
            std::chrono::microseconds(40) * static_cast<Duration::rep>(count);
   }
 
-  // Whether this process of the peer will never answer. That includes releases up to 0.4.0, which
-  // know no recovery.
+  // Whether this process of the peer will never answer.
   bool has_ended(PeerRef peer) const {
-    if (peer == core.self) return false;
-    if (table.peers().is_superseded(peer) || core.pastry.has_left(peer)) return true;
-    return !core.env.link_status(peer).recovery;
+    return peer != core.self && (table.peers().is_superseded(peer) || core.pastry.has_left(peer));
   }
   // Whether the peer has ended or its host refuses connections. A firewall can refuse them too, so
   // this may justify warning of a loss, but never giving up messages.

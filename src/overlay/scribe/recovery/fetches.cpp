@@ -50,14 +50,13 @@ void Fetches::pass_on(Group& group, Entry& entry, PeerRef asker) {
   // An orphan has nobody to ask, and relies on the asker's next attempt.
   if (!group.serves_as_root() && !group.parent()) return;
   question.passed_at = now;
-  if (group.serves_as_root()) {
-    const bool is_asked = ask_publisher(fetch);
-    if (is_asked) return;
-  } else if (context_.core.env.link_status(group.parent()).recovery) {
+  if (!group.serves_as_root()) {
     return context_.send(group.parent(),
                          {.group = fetch.group, .body = encode(fetch), .urgent = true});
   }
-  // The publisher has ended, or the parent knows no recovery, so no answer can come.
+  const bool is_asked = ask_publisher(fetch);
+  if (is_asked) return;
+  // The publisher has ended, so no answer can come.
   const Page lost = Page::all_lost(fetch);
   on_page(group, {fetch.group, encode(lost)}, lost);
 }

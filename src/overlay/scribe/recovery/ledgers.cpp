@@ -153,7 +153,7 @@ void Ledgers::await(const Id& id, PeerRef peer) {
 void Ledgers::describe(wire::GroupState& state) const {
   const Group* group = context_.table.find(state.group);
   if (group == nullptr || group->root_since == never) return;
-  // The value 0 is left for senders that do not say.
+  // The value 0 stands for an unknown time.
   state.served_ms = std::max(age_of(group->root_since, context_.now()), 1U);
   state.has_ledger = ledgers_.contains(state.group);
 }
@@ -171,7 +171,7 @@ void Ledgers::handed_over(Group& group, const Id& id, PeerRef successor) {
 void Ledgers::take_over(Group& group, PeerRef from, const wire::GroupState& state,
                         MonoTime root_since) {
   const MonoTime now = context_.now();
-  // Roots up to release 0.4.0 keep no ledger, and do not say for how long they have served.
+  // A sender that has already handed the group over once no longer knows how long it has served.
   const bool is_unknown = state.served_ms == 0;
   const MonoTime theirs = time_of(is_unknown ? UINT32_MAX : state.served_ms, now);
   // Two roots that have served side by side for long may have forgotten their early publishers.

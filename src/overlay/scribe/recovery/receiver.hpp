@@ -109,8 +109,7 @@ class Receiver {
   // Whether missing messages may yet come through a former parent or a former root's relays.
   bool may_still_arrive(const Group& group, const Id& id) const;
   void offer_chained(Group& group, wire::Multicast&& message);
-  // Takes a message without a chain. Its publisher keeps nothing, or a peer on its way is of
-  // release 0.4.0 or earlier.
+  // Takes a message without a chain, whose publisher keeps nothing.
   void offer_unchained(Group& group, wire::Multicast&& message);
   void deliver(wire::Multicast&& message);
   void drop(Inbox& inbox, const wire::Multicast& message);

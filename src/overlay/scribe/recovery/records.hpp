@@ -57,8 +57,7 @@ struct KeptBatch {
   std::uint16_t flags = 0;
   std::uint32_t age_ms = 0;
   Buffer body = {};
-  // The position of its last message in an ordered group or a log, if the publisher knows it. Since
-  // 0.6.0.
+  // The position of its last message in an ordered group or a log, if the publisher knows it.
   wire::Position position = {};
 };
 
@@ -92,7 +91,7 @@ struct Page {
   std::uint64_t end = 0;
   std::uint32_t dropped_age_ms = 0;     // The age of the newest dropped message.
   std::vector<KeptBatch> batches = {};  // Their indexes rise, and lie in (after, end].
-  // Since 0.6.0. Batches of at least this age were published under another access list, or to a
+  // Batches of at least this age were published under another access list, or to a
   // deleted group. Only those who were members then may have them.
   std::optional<std::uint32_t> sealed_age_ms = {};
 
@@ -111,7 +110,7 @@ struct Publishers {
   std::optional<std::uint32_t> gap_age_ms = {};
   // No witness is awaited any more. In a LedgerCopy, the sender will number no further messages.
   bool is_final = false;
-  // Since 0.6.0: for how long this root and those that have handed over to it have kept the list.
+  // For how long this root and those that have handed over to it have kept the list.
   std::optional<std::uint32_t> known_ms = {};
 };
 
@@ -131,7 +130,7 @@ struct LedgerRequest {};
 // RecoveryData::peers has the witnesses that the sender itself still awaits.
 struct LedgerCopy {
   Publishers publishers = {};
-  // Since 0.6.0, as in Ledgers::Ledger.
+  // As in Ledgers::Ledger.
   std::vector<std::uint64_t> covered_roots = {};
 };
 

@@ -43,8 +43,7 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
   // Ages leave out the time in transit, so a list can seem to begin just after the subscription.
   // One that begins after the subscriber has left may be that of another founding of the group.
   const MonoTime known_by = std::min(needed_from + config_.heartbeat_interval, absence.current_at);
-  // A root up to release 0.5.0 does not say how far its ledger reaches back, and a cursor from the
-  // future has no usable times.
+  // A cursor from the future has no usable times.
   if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
   if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
   // The ledger must have begun before the absence, and must not have forgotten any of it.

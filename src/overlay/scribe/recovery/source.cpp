@@ -166,8 +166,7 @@ void Source::review_roots() {
   }
   for (const PeerRef root : silent) {
     watched_.erase(root);
-    // A root up to release 0.4.0 answers no pings, so its silence means nothing.
-    if (context_.core.env.link_status(root).recovery) peer_failed(root);
+    peer_failed(root);
   }
 }
 

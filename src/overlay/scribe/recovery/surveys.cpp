@@ -47,9 +47,6 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
     // A list that is not final is sent too if it has any content, so that members can start
     // fetching.
     if (list.is_final || list.gap_age_ms || !list.marks.empty()) on_reply(group, id, reply);
-  } else if (group.parent() && !core.env.link_status(group.parent()).recovery) {
-    // A parent up to release 0.4.0 cannot answer, so anything up to now may be missing.
-    on_reply(group, id, {open.passed, {.gap_age_ms = 0, .is_final = true}});
   } else if (group.parent()) {
     context_.send(group.parent(),
                   {.group = id, .body = encode(Survey{open.passed}), .peers = open.former_roots});

@@ -126,9 +126,7 @@ void AnycastLine::dispatch() {
 }
 
 // Whether each message needs a search of its own, although members may be known.
-bool AnycastLine::searches_each(MonoTime now) const {
-  return metered_ || now < older_peer_until_ || !core_.config.balances_anycasts;
-}
+bool AnycastLine::searches_each() const { return metered_ || !core_.config.balances_anycasts; }
 
 // Takes one step for the oldest message, and returns false if that has to wait. The choices are, in
 // this order: this node's own member, the search of an open round, a known member, another search.
@@ -144,7 +142,7 @@ bool AnycastLine::dispatch_next(MonoTime now, std::uint32_t share) {
   if (may_offer) {
     // An older message must not be overtaken because its search is slow.
     if (const auto slow = searches_.begin();
-        slow != searches_.end() && slow->first < oldest.first && may_release(slow->second, now)) {
+        slow != searches_.end() && slow->first < oldest.first && may_release(slow->second)) {
       release(slow);
       return true;
     }
@@ -160,7 +158,7 @@ bool AnycastLine::dispatch_next(MonoTime now, std::uint32_t share) {
   const bool is_paused = now < backoff_.paused_until();
   const bool may_search = !is_paused && (searches_.has_room(in_round ? rounds_.sharers() : 1) ||
                                          !core_.config.maintenance);
-  if (may_offer && !searches_each(now) && !(in_round && may_search)) {
+  if (may_offer && !searches_each() && !(in_round && may_search)) {
     const Duration overdue_after =
         std::max(core_.config.request_retry_interval / 4, 8 * rounds_.search_time());
     const bool overdue = now - oldest.since > overdue_after;
@@ -206,13 +204,13 @@ AnycastLine::OwnMember AnycastLine::offer_to_own_member() {
 // Starts a search for the oldest message. It passes over the `saturated` members.
 void AnycastLine::begin_search(MonoTime now, const wire::Peers& saturated) {
   Search& search = searches_.add(queue_.take_front(1));
-  if (!searches_each(now)) search.known_busy = members_.take_callers();
+  if (!searches_each()) search.known_busy = members_.take_callers();
   search.known_busy.insert(search.known_busy.end(), saturated.begin(), saturated.end());
   search.widens = !saturated.empty();
   search.pause = core_.retry_interval();
   if (!terms_.wants_reply && core_.config.balances_anycasts)
     searches_.take_turn(search, host_.next_turn(terms_.group));
-  if (rounds_.is_open() && !search.widens && may_release(search, now)) {
+  if (rounds_.is_open() && !search.widens && may_release(search)) {
     search.release_at = rounds_.search_time() > round_wait_max ? now : now + round_wait_max;
     wake(search.release_at);
   }
@@ -221,11 +219,10 @@ void AnycastLine::begin_search(MonoTime now, const wire::Peers& saturated) {
   launch(search);
 }
 
-// Whether a known member may get the message while its search goes on. This needs a ring without
-// older peers, which allows_loans() implies, because they might deliver it during the search too.
-bool AnycastLine::may_release(const Search& search, MonoTime now) {
+// Whether a known member may get the message while its search goes on.
+bool AnycastLine::may_release(const Search& search) {
   const auto could_take = [this](const Member& member) { return members_.credit(member) != 0; };
-  return search.run.declined_by.empty() && !searches_each(now) && core_.events.allows_loans() &&
+  return search.run.declined_by.empty() && !searches_each() &&
          std::ranges::any_of(members_.all(), could_take);
 }
 
@@ -305,8 +302,7 @@ void AnycastLine::on(const wire::AnycastReply& reply) {
   if (error == errc::busy || error == errc::no_member) {
     found_nobody(found, error == errc::busy, has_retry_time);
   } else if (reply.error == 0) {
-    // A member has taken the message without an invitation, as it does behind an older peer.
-    older_peer_until_ = core_.now() + retry;
+    // A member has taken the message from this search, or has had it already.
     backoff_.reset(retry);
     finish(searches_.remove(found), {}, reply.member);
   } else if (error == errc::limit) {
@@ -337,8 +333,7 @@ void AnycastLine::wait_out_rate_limit(OpenSearches::Iterator found, std::uint32_
 // Whether a search that has found nobody is repeated although its caller does not wait. After a
 // failure, members may still be rejoining, and one of them may even have taken the message.
 bool AnycastLine::doubts_refusal(const Search& search, MonoTime now) const {
-  const bool may_be_taken =
-      search.run.in_doubt || searches_each(now) || !core_.events.allows_loans();
+  const bool may_be_taken = search.run.in_doubt || searches_each();
   return search.met_failure &&
          (may_be_taken || now < search.refused_at + 2 * core_.retry_interval());
 }
@@ -373,7 +368,7 @@ void AnycastLine::found_nobody(OpenSearches::Iterator found, bool busy, bool und
   // A member that has called since this search passed it is found by the next one, so that search
   // does not pause.
   bool was_called = false;
-  if (searches_each(now)) was_called = members_.forget_calls();
+  if (searches_each()) was_called = members_.forget_calls();
   if (!was_called) backoff_.pause(now, retry);
   starved_until_ = std::max(now, backoff_.paused_until());
   enqueue(searches_.remove(found));
@@ -391,14 +386,14 @@ void AnycastLine::on(PeerRef from, const wire::AnycastInvitation& invitation) {
   metered_ |= invitation.metered;
   Member& member = members_.invited(from, invitation);
   if (is_call) {
-    if (searches_each(now)) backoff_.resume();
+    if (searches_each()) backoff_.resume();
     dispatch();
     return;
   }
   std::optional<MonoTime> launched;
   if (is_open && !found->second.met_failure) launched = found->second.launched;
   rounds_.note_invitation(sequence, invitation.sharers, launched, now);
-  if (searches_each(now)) {
+  if (searches_each()) {
     searches_.grow_window();
   } else {
     searches_.reset_window();

@@ -17,8 +17,7 @@
 //   SearchRounds   When to search although members are known.
 //   SearchBackoff  How long to pause after a search that has found nobody.
 //
-// Each message has its own search while a peer on the way limits rates, or is of an older release
-// and delivers during the search.
+// Each message has its own search while a peer on the way limits rates.
 //
 // A part of Anycasts. Not thread-safe.
 #pragma once
@@ -104,14 +103,14 @@ class AnycastLine {
   void dispatch();
   bool dispatch_next(MonoTime now, std::uint32_t share);
   OwnMember offer_to_own_member();
-  bool searches_each(MonoTime now) const;
+  bool searches_each() const;
   void enqueue(Run run);
   void renew_streams();
   void finish(const Run& run, boost::system::error_code error, PeerRef member);
 
   // --- Searches ---
   void begin_search(MonoTime now, const wire::Peers& saturated = {});
-  bool may_release(const Search& search, MonoTime now);
+  bool may_release(const Search& search);
   void release(OpenSearches::Iterator search);
   void launch(Search& search);
   void wait_out_rate_limit(OpenSearches::Iterator found, std::uint32_t retry_after_ms);
@@ -150,8 +149,6 @@ class AnycastLine {
   SearchBackoff backoff_;
 
   bool metered_ = false;  // A peer on the way limits rates. The line never forgets this.
-  // A member has taken a message from a search. Until this time, others may do so too.
-  MonoTime older_peer_until_ = MonoTime::min();
   // Messages that were added up to this time count as having found no member with room.
   MonoTime starved_until_ = MonoTime::min();
   MonoTime renew_from_ = MonoTime::min();  // renew_streams() does nothing before this time.

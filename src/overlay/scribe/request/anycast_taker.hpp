@@ -3,7 +3,7 @@
 // It remembers what it has taken, so a repeated offer or search is acknowledged and not delivered
 // again. An origin that finds no room and is willing to wait becomes a waiter. When there is room,
 // the origins whose messages have waited longest are called, and one place is kept for each until
-// it answers. Senders that do not wait, and those of older releases, are served if there is room.
+// it answers. Senders that do not wait are served if there is room.
 // The room of a fast responder includes the requests that can be held for it (held_requests.hpp).
 //
 // A part of a Scribe node. Takes no memory before it is used. Not thread-safe.

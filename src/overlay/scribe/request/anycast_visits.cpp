@@ -19,8 +19,7 @@ constexpr std::size_t told_every = 8;
 AnycastBalancer& AnycastVisits::balancer() { return get_or_make(balancer_, core_); }
 
 bool AnycastVisits::is_late(const wire::Anycast& message) const {
-  return message.within_ms != 0 && message.origin != core_.self &&
-         core_.left_of(message.within_ms) == 0;
+  return message.origin != core_.self && core_.left_of(message.within_ms) == 0;
 }
 
 void AnycastVisits::visit(wire::Anycast message) {
@@ -96,9 +95,7 @@ void AnycastVisits::pass_on(const Group* group, wire::Anycast& message) {
   const SearchStep step =
       next_step(message, core_.self, group ? group->parent() : PeerRef{},
                 group ? nearest_first(*group) : wire::Peers{}, core_.config.anycast_visits_max);
-  // A peer of an earlier version would forget the fallback member.
-  const bool exhausted = !step.next || !core_.pastry.link_status(step.next).flow_control;
-  const PeerRef fallback = AnycastBalancer::conclude(message, exhausted);
+  const PeerRef fallback = AnycastBalancer::conclude(message, !step.next);
   if (fallback) {
     if (fallback == core_.self) {
       visit(std::move(message));
@@ -108,7 +105,7 @@ void AnycastVisits::pass_on(const Group* group, wire::Anycast& message) {
     return;
   }
   if (step.cut_short) ++core_.counters.anycasts_cut_short;
-  if (is_under_repair(group) && message.within_ms != 0) {
+  if (is_under_repair(group)) {
     if (!step.next) {
       wire::AnycastReply retry{message.id, static_cast<std::uint16_t>(errc::busy)};
       retry.retry_after_ms = 1;  // Any value will do, because the origin chooses its own pause.
@@ -119,9 +116,7 @@ void AnycastVisits::pass_on(const Group* group, wire::Anycast& message) {
     if (is_first_visit) message.to_visit.insert(message.to_visit.begin(), core_.self);
   }
   if (!step.next) {
-    // An origin of an earlier version gives no timeout, and does not expect `busy`.
-    const bool busy = message.met_busy && message.within_ms != 0;
-    reply(message, busy ? errc::busy : errc::no_member, {});
+    reply(message, message.met_busy ? errc::busy : errc::no_member, {});
     return;
   }
   tell_progress(message);
@@ -166,7 +161,7 @@ bool AnycastVisits::deliver(const wire::Anycast& message) {
 
 void AnycastVisits::tell_progress(const wire::Anycast& message) {
   const bool due = message.visited.size() % told_every == 0;
-  if (!due || message.within_ms == 0 || message.origin == core_.self) return;
+  if (!due || message.origin == core_.self) return;
   core_.send(message.origin, wire::AnycastReply{.id = message.id, .searching = true});
 }
 

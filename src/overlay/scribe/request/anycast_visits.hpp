@@ -5,8 +5,7 @@
 // that want no reply (anycast_balancer.hpp). Long searches tell their origin that they go on.
 //
 // A search that finds nobody in a tree under repair ends as `busy` with a retry time, and its
-// origin searches again. Releases up to 0.2.0 ignore that time, and so only repeat requests that
-// wait.
+// origin searches again.
 //
 // The first node that a search comes to enforces the origin's rate limit, because most searches
 // never reach the root.

@@ -2,7 +2,7 @@
 //
 // Messages wait in one line for each group and set of terms (anycast_line.hpp). Together the lines
 // hold at most Config::pending_publishes_max messages and Config::pending_bytes_max bytes. Two
-// members get a message only if the first one fails with it, or if it passes an older peer.
+// members get a message only if the first one fails with it.
 //
 // A part of a Scribe node. Takes no memory before it is used. Not thread-safe.
 #pragma once

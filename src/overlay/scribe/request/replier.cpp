@@ -118,7 +118,7 @@ void Replier::decline(const wire::MessageId& id, bool leaving) {
   Open* open = find(id);
   if (!open || open->outstanding == 0) return;
   wire::Reply reply{.id = id, .kind = wire::ReplyKind::declined};
-  reply.status = leaving ? 1 : 0;  // releases up to ae117b8c ignore it
+  reply.status = leaving ? 1 : 0;
   send(*open, std::move(reply), {});
 }
 

@@ -5,7 +5,7 @@
 
 namespace canopy::scribe {
 
-// Such a member reports this AnycastRoom::backlog. Peers up to 0.4.0 treat it as very busy.
+// Such a member reports this AnycastRoom::backlog.
 inline constexpr std::uint32_t standby_backlog = 1U << 30;
 
 }  // namespace canopy::scribe

@@ -276,7 +276,7 @@ void Administration::answer(const wire::GroupChange& change, boost::system::erro
   send_reply(change.origin, reply);
 }
 
-// Gateways up to 0.5.0 offer their definitions only after errc::no_such_group.
+// A caller that does not wait for the definition takes this answer as errc::no_such_group.
 void Administration::answer_out_of_reach(const wire::GroupChange& look) {
   send_reply(look.origin, {.nonce = look.nonce,
                            .group = look.group,

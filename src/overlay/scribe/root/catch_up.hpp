@@ -2,8 +2,7 @@
 // keep. Until then it is not ready, and its lack of a state does not mean that there is none.
 //
 // It asks its lasting leaves until none of them has copies queued for it, and one of those has
-// caught up itself. It gives up after Config::child_expiry. Releases before 0.5.0 answer that they
-// have caught up and have nothing queued. Not thread-safe.
+// caught up itself. It gives up after Config::child_expiry. Not thread-safe.
 #pragma once
 
 #include "overlay/scribe/common/environment.hpp"

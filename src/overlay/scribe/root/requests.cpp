@@ -232,9 +232,6 @@ void Requests::on_create_reply(const wire::GroupCreateReply& reply) {
   const wire::AccessRef& asked = creation.message.state.access;
   if (error == errc::limit && (!asked || grants_of(*asked) <= wire::grants_max))
     error = no_room_for_group();
-  const bool closed = asked && !(asked->publish.everybody && asked->join.everybody);
-  // The root is of a version that knows no lists: the group is open.
-  if (!error && reply.mode == 0 && closed) error = errc::version;
   CreateOutcome created{reply.existed, creation.message.state.mode};
   if (reply.mode != 0 && reply.mode <= static_cast<std::uint8_t>(wire::GroupMode::durable)) {
     created.mode = static_cast<wire::GroupMode>(reply.mode);

@@ -13,7 +13,7 @@
 namespace canopy::scribe {
 
 // Where a root's messages end when it hands over: a position in an ordered group, and otherwise a
-// number of the loss meter. Version 0.1.0 names neither for a best-effort group.
+// number of the loss meter.
 struct ReignEnd {
   wire::Position closed;
   std::uint64_t last_number = 0;
@@ -31,8 +31,7 @@ struct ReignEnd {
     state.loan = loan;
   }
   // A root that replaced an unreachable one, and numbered no message, says so when it gives the
-  // group back: it sends a last number without a mark. Versions up to 0.2.0 then report a change of
-  // root.
+  // group back: it sends a last number without a mark.
   void mark_unused() { last_number = 1 + (last_number >> mark_shift); }
   bool is_unused() const { return last_number != 0 && last_number >> mark_shift == 0; }
   // Whether the root has numbered only its own messages, and is going to publish them again.

@@ -200,7 +200,7 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   if (a.listing_root != b.listing_root && !supersedes(a, b) && !supersedes(b, a))
     state.listing_root = 0;
   if (is_later_generation(a, b) || is_later_generation(b, a)) return state;
-  // A deletion ends every generation that it has met, also if an older peer has carried it out.
+  // A deletion ends every generation that it has met.
   if (a.life == b.life || state.deleted()) {
     state.generation = std::max(a.generation, b.generation);
     state.deleted_generation = std::max(a.deleted_generation, b.deleted_generation);

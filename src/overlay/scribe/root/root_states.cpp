@@ -103,8 +103,7 @@ ReignEnd RootStates::reign_end(const Id& id) const {
   const RootRecord* record = registry_.find(id);
   if (group && group->is_lent() && record && record->successor) {
     end.loan = group->loan();
-    // An older successor would take the last number for the end.
-    return core_.pastry.link_status(record->successor).loans ? end : ReignEnd{};
+    return end;
   }
   const bool goes_back = record && record->successor && record->successor == record->replaced_root;
   // In the daemons' own groups, the report also makes members repeat what the other side has
@@ -140,7 +139,7 @@ void RootStates::send(const StateTransfers::Batch& batch) {
 }
 
 // A message a holder, however many groups: only where the two differ, the states
-// go again. Who does not answer may be of a version that knows no digests.
+// go again. So they do for a holder that has not answered its last digest.
 void RootStates::send_digests() {
   for (const auto& [holder, set] : registry_.confirmed()) {
     if (transfers_.busy(holder)) continue;

@@ -49,7 +49,7 @@ class RootStates {
   void spread(const Id& id, const RootRecord& record);
   // Does nothing if the state is on its way to the peer already.
   void send_copy(PeerRef peer, const Id& id);
-  // The record is about to be erased. Peers before 0.3.0 keep their replicas until they expire.
+  // The record is about to be erased.
   void withdraw_replicas(const RootRecord& record);
   // Sends the batches that are due, including those of handovers.
   void send_transfers();

@@ -143,7 +143,7 @@ void Roots::resign(const Id& id, RootRecord& record) {
   tree_.prune(id);
 }
 
-// A definition lacks a generation if it comes from a tree, or from a peer up to version 0.5.0.
+// A definition lacks a generation if it comes from a tree, or was stored without one.
 bool Roots::assign_generation(wire::GroupState& state) const {
   if (state.generation != 0) return false;
   const NameHistory history = core_.events.history_of(state);

@@ -160,7 +160,7 @@ void Roots::report_gaps(const std::vector<Id>& groups) {
   core_.in_slices(groups, [this](const Id& id) { report_gap(id); });
 }
 
-// The report is an offer whose state names an end. Versions up to 0.2.0 ignore that end.
+// The report is an offer whose state names an end.
 void Roots::report_gap(const Id& id) {
   const RootRecord* record = registry_.find(id);
   if (!record) return;

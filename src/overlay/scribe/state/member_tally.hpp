@@ -18,7 +18,7 @@ struct MemberTally {
   std::uint32_t itself : 1 = 0;
   std::uint32_t watched : 1 = 0;
 
-  // For the hash in heartbeats. Older peers do not know `drops`, so credits repeat it instead.
+  // For the hash in heartbeats. It leaves out `drops`, which credits repeat.
   std::uint32_t bits() const noexcept {
     return members << 3 | complete << 2 | itself << 1 | watched;
   }

@@ -148,8 +148,6 @@ Tree::Outcome Tree::on_join(const wire::GroupJoin& join, bool may_pass_on) {
     may_pass_on = may_pass_on && !group->in_tree();
     return decline(wire::JoinRefusal::name_conflict);
   }
-  // The loan is about to end because of this older peer, which repeats its JOIN.
-  if (group->loan() && !core_.pastry.link_status(join.child).loans) return Outcome::handled;
   if (group->on_root_path(join.child)) {
     ++core_.counters.loops_refused;
     return decline(wire::JoinRefusal::loop);
@@ -367,7 +365,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       if (group->untold_parent() == from) group->take_untold_parent();
       plan_farewell(*group, id);
       refuse_pending_ancestors(*group, id);
-      take_list(*group, id, ack.access, ack.life.value_or(group->life()));
+      take_list(*group, id, ack.access, ack.life);
       set_durable(*group, id, ack.durable);
       group->attached_number = ack.stream.latest;
       listener_.attached(*group, ack);
@@ -378,7 +376,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
     }
     case AckVerdict::path_changed: path_changed(*group, id, path_before); [[fallthrough]];
     case AckVerdict::unchanged:
-      take_list(*group, id, ack.access, ack.life.value_or(group->life()));
+      take_list(*group, id, ack.access, ack.life);
       table_.members_changed(id);
       check_membership(id);
       break;

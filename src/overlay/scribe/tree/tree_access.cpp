@@ -111,7 +111,6 @@ void TreeAccess::doubt_children(Group& group, const Id& id) {
     Child& child = *group.children.find(peer);
     if (!child.acknowledged) continue;
     child.cleared = may_be_child(group, id, child, nullptr) ? 1 : 0;
-    if (claim_of(child) == wire::Claim::none) deny(group, id, peer);
     doubtful |= group.children.contains(peer) && !child.cleared;
   }
   if (!doubtful) return;

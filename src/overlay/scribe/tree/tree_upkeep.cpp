@@ -196,7 +196,7 @@ void Tree::on_access_update(PeerRef from, const wire::AccessUpdate& update) {
     return answer_stray(from, update.group);
   }
   if (from != group->parent()) return;
-  take_list(*group, update.group, update.access, update.life.value_or(group->life()));
+  take_list(*group, update.group, update.access, update.life);
   if (update.durable) set_durable(*group, update.group, true);
   check_membership(update.group);
   group = table_.find(update.group);

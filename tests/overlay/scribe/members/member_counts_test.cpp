@@ -285,7 +285,7 @@ TEST_P(MemberCountsTest, ANumberWithPartsUnknownIsNotComplete) {
   grow(40);
   const PeerRef known = root();
   const PeerRef child = outsider();
-  // As a peer of an earlier version would have it: it never says how many are below it.
+  // This child never says how many are below it.
   net[known].peer->receive(child, wire::GroupJoin{group, prices, child, 77, 64});
   EXPECT_FALSE(net[known].scribe().view(group)->below.complete);
 }

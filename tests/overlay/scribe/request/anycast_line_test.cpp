@@ -368,7 +368,6 @@ TEST_F(AnycastLineTest, ABurstOfRequestsIsServedInOrderWithoutPauses) {
 TEST_F(AnycastLineTest, ARequestWhoseSearchIsSlowIsNotOvertaken) {
   build(8, 1);
   net[refs[0]].capacity = 1;
-  net[refs[5]].ring_is_current = true;
   int searches = 0;
   net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
     const bool is_slow =
@@ -446,27 +445,6 @@ TEST_F(AnycastLineTest, RequestersThatCancelOrHangDoNotHoldUpTheLine) {
   reply(refs[0]);
   net.run_for(400ms);
   EXPECT_EQ(taken_by(refs[0]), (std::vector<std::size_t>{0, 3}));
-}
-
-// An older peer drops the fields that it does not know from the searches that it passes on.
-TEST_F(AnycastLineTest, AnOlderRootCausesNoMessageOfANewKind) {
-  build(8, 2);
-  const PeerRef root = net.closest_live(group);
-  std::vector<std::pair<PeerRef, wire::Anycast>> passed_on;
-  net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    const auto* search = get_if<wire::Anycast>(&message);
-    if (search && from == root) passed_on.emplace_back(to, *search);
-    return search && from == root;
-  };
-  send(refs[5], 100);
-  while (net.run_until([&] { return !passed_on.empty(); }, 1s)) {
-    for (auto& [to, search] : std::exchange(passed_on, {})) {
-      search.sender = {};
-      net[to].peer->receive(root, search);
-    }
-  }
-  expect_each_taken_once();
-  EXPECT_EQ(net.sent("AnycastInvitation") + net.sent("AnycastOffer"), 0U);
 }
 
 }  // namespace
