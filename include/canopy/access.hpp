@@ -64,7 +64,7 @@ struct CreateOptions {
 struct CreateResult {
   bool existed = false;                     // it was there already, and keeps its own access list
   GroupMode mode = GroupMode::best_effort;  // the group's, also when that is the error
-  // The limits in force in a durable group. Unset if an earlier version's gateway withholds them.
+  // The limits in force in a durable group. Unset if its gateway did not answer.
   std::optional<Retention> retention = {};
   // The group existed with a setting other than that of CreateOptions, and has kept it.
   bool retention_differs = false;

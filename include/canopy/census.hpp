@@ -17,7 +17,7 @@ namespace canopy {
 struct MissingPeer {
   enum class Reason : std::uint8_t {
     no_answer,
-    old_version,     // its version cannot be asked
+    old_version,     // never reported
     storage_failed,  // it could not read all of its logs
     not_in_ring,     // a durable group was created in its storage
   };

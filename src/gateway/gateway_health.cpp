@@ -90,7 +90,6 @@ void take_survey(const queue::Outcome& outcome, Answers& answers) {
                                              one.dead_letter_arn, queue::arn_of(one.name)));
 }
 
-// Partitions of an earlier release answer with an error, which has neither list.
 void take_deliveries(const queue::Outcome& outcome, Answers& answers) {
   if (!outcome) return;
   for (const Buffer& body : get<queue::ExtensionResult>(*outcome).bodies) {

@@ -18,11 +18,7 @@ MissingReasons unanswered_in(const calls::Census& census) {
   MissingReasons missing;
   for (const std::string& name : census.lost) missing[name] = MissingPeer::Reason::no_answer;
   for (const auto& [id, entry] : census.entries) {
-    // An earlier version takes the call for one to a log, and refuses it.
-    const errc error = durable::error_of(entry.answer);
-    if (error == errc::version || error == errc::no_storage)
-      missing[entry.peer.name] = MissingPeer::Reason::old_version;
-    else if (error != errc{})
+    if (durable::error_of(entry.answer) != errc{})
       missing[entry.peer.name] = MissingPeer::Reason::no_answer;
     else if (entry.answer.listing().storage_failed())
       missing[entry.peer.name] = MissingPeer::Reason::storage_failed;

@@ -35,7 +35,7 @@ void perform(Overlay& overlay, const detail::CommitQuery& query,
     call.set_epoch(position->epoch);
     call.set_position(position->sequence);
   }
-  overlay.durable_peer().client.commit(call, [done](durable::Answer&& answer) {
+  overlay.durable_peer().client.call(std::move(call), [done](durable::Answer&& answer) {
     if (answer.error() != 0) return done->fail(durable::error_code_of(answer));
     done->complete({});
   });

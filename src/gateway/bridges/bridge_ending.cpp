@@ -210,20 +210,19 @@ void Bridges::queue_has_gone(const BridgePtr& bridge) {
   end(bridge);
 }
 
-void Bridges::store_forwarded(queue::SendMulticasts action,
-                              const std::function<void(errc, bool has_joined)>& done) {
+void Bridges::store_forwarded(queue::SendMulticasts action, const std::function<void(errc)>& done) {
   const std::lock_guard lock(mutex_);
-  if (service_ == nullptr) return done(errc::unavailable, false);
+  if (service_ == nullptr) return done(errc::unavailable);
   const queue::BridgeName name = action.bridge;
   action.position = {};  // this bridge's own is further
   ask(std::move(action), [name, done](Bridges& self, const queue::Outcome& outcome) {
     if (!outcome) {
       const bool is_gone = bridge_error(outcome.error().code) == errc::no_such_bridge;
-      return done(is_gone ? errc::conflict : errc::unavailable, false);
+      return done(is_gone ? errc::conflict : errc::unavailable);
     }
     const BridgePtr bridge = self.find(name);
     if (bridge) self.update_counts(*bridge, get<queue::Bridge>(*outcome).counts);
-    done({}, bridge && (bridge->is_joined() || bridge->stand_in));
+    done({});
   });
 }
 

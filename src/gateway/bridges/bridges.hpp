@@ -83,10 +83,9 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void retire();
   // Whether it has retired or stopped.
   bool is_over() const;
-  // Stores a part of the backlog of the queue's previous owner. A gateway of 0.4.0 or 0.5.0 goes on
-  // until this bridge has joined its group. `done` gets errc::conflict if the bridge is gone.
-  void store_forwarded(queue::SendMulticasts action,
-                       const std::function<void(errc, bool has_joined)>& done);
+  // Stores a part of the backlog of the queue's previous owner. `done` gets errc::conflict if
+  // the bridge is gone.
+  void store_forwarded(queue::SendMulticasts action, const std::function<void(errc)>& done);
 
  private:
   struct Bridge;

@@ -25,7 +25,7 @@ void ignore_list(error_code /*error*/, const std::vector<BridgeInfo>& /*bridges*
 }  // namespace
 
 struct ClusterBridges::Order {
-  // `feed` carries a part of a backlog. Gateways of 0.4.0 and 0.5.0 take `discard` for `list`.
+  // `feed` carries a part of a backlog.
   enum class Verb : std::uint8_t { list, add, remove, feed, discard };
   Verb verb = Verb::list;
   GroupName group;
@@ -69,8 +69,8 @@ class ClusterBridges::OfPartition final : public node::Extension {
     if (order.verb == Order::Verb::feed) {
       auto action = queue::unpack<queue::SendMulticasts>(queue::buffer_from(order.queue));
       if (!action) return report(errc::protocol, {});
-      bridges.store_forwarded(std::move(*action), [report](errc error, bool has_joined) {
-        report(error == errc{} ? error_code() : error, std::vector<BridgeInfo>(has_joined ? 1 : 0));
+      bridges.store_forwarded(std::move(*action), [report](errc error) {
+        report(error == errc{} ? error_code() : error, {});
       });
     } else if (order.verb == Order::Verb::add)
       bridges.add(order.group, order.queue,

@@ -1,7 +1,7 @@
 // The position of each name's last message in one log, for conditional appends.
 //
-// It is built from the stored chunks when a condition needs it, so other logs pay nothing, and it
-// is also right for what gateways of earlier versions have appended. No I/O.
+// It is built from the stored chunks when a condition needs it, so other logs pay nothing.
+// No I/O.
 #pragma once
 
 #include <optional>

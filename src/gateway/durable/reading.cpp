@@ -40,7 +40,6 @@ durable::Answer answer_read(const durable::Call& call, queue::Records found) {
     }
     answer.add_chunks(std::move(records[i].value));
   }
-  answer.set_windows(true);
   if (!found.next.empty()) answer.set_rest(last_of(found.next));
   return answer;
 }

@@ -202,7 +202,6 @@ Answer Transaction::apply(Call call) {
   answer.set_error(static_cast<std::uint32_t>(execute(call, answer)));
   if (answer.error() != 0) return answer;
   if (call.kind() != Call::CREATE && !answer.has_head()) *answer.mutable_head() = head_;
-  answer.set_windows(durable::is_append(call) || call.kind() == Call::OPEN);
   return answer;
 }
 

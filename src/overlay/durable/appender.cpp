@@ -159,16 +159,14 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   if (append == lane.appends.end()) return;
   const errc error = error_of(answer);
   const Waiting& first = append->publishes.front();
-  const bool may_be_about_condition =
-      error == errc::conflict || error == errc::version || error == errc::limit;
+  const bool may_be_about_condition = error == errc::conflict || error == errc::limit;
   if (!first.labels.condition.empty() && may_be_about_condition) {
     refuse_condition(group, lane, answer);
     return;
   }
   lane.appends_max = 1;
   if (error == errc{}) {
-    lane.appends_max =
-        answer.windows() && !lane.has_ids ? appends_remembered_max : appends_in_flight_max;
+    lane.appends_max = lane.has_ids ? appends_in_flight_max : appends_remembered_max;
     lane.window.completed(append->start, append->bytes, caller_.round_trip(group), caller_.now());
   }
   if (error != errc{} && !overlapped) {
@@ -240,9 +238,6 @@ void Appender::fail(const Id& group, LogLane& lane, boost::system::error_code er
   // the oldest append matters, because the log cannot have stored a later one without it.
   if (error == errc::no_storage && lane.appends.front().overlapped)
     error = explained(errc::timed_out, error_cause(error));
-  // A gateway of 0.1.1 or 0.2.0 that has taken the log over may have dropped the append's receipt.
-  if (error == errc::conflict && lane.appends.size() > appends_in_flight_max)
-    error = errc::timed_out;
   const auto credentials = lane.appends.front().publishes.front().credentials();
   std::vector<Waiting> failed;
   for (Append& append : std::exchange(lane.appends, {}))

@@ -1,6 +1,6 @@
 // Lets the bridges of a durable group read its log before the group is deleted. Each gateway is
-// asked for its slowest bridge. Those of version 0.4.0 and earlier answer as if they had none. The
-// log's consumers stand in for the bridges of gateways that are away, unless those run 0.5.0.
+// asked for its slowest bridge. The log's consumers stand in for the bridges of gateways that are
+// away.
 #pragma once
 
 #include "overlay/durable/client.hpp"

@@ -14,7 +14,7 @@ inline bool is_management(const Call& call) {
 }
 
 // Whether the caller knows a later access list, as after a partition in which the gateway has
-// missed a revocation. A state from a root of 0.5.0 or earlier has no generation to compare.
+// missed a revocation. A state that was stored without a generation cannot be compared.
 inline bool is_behind_caller(const wire::GroupState& state, const Call& call) {
   if (state.generation == 0 || state.generation > call.generation()) return false;
   return !scribe::is_or_follows(state.access, call.list_mark());

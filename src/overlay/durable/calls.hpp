@@ -37,7 +37,7 @@ wire::MessageId first_id(const Chunk& chunk);
 
 // A log remembers this many appends of each publisher, in order to recognise retries.
 constexpr std::size_t appends_in_flight_max = 8;
-// On request it remembers up to this many, unless its gateway is of 0.1.1 or 0.2.0.
+// On request it remembers up to this many.
 constexpr std::size_t appends_remembered_max = 32;
 
 // A log's epochs derive from the time (see epochs.hpp). Those of ordered groups are larger.

@@ -2,7 +2,6 @@
 
 #include "base/boot_mark.hpp"
 #include "overlay/durable/call_rights.hpp"
-#include "overlay/durable/epochs.hpp"
 
 namespace canopy::durable {
 
@@ -32,7 +31,7 @@ Answer absence_of(const wire::GroupState& group, const Location& location) {
                  has_store ? store->second.name : group.first_gateway);
 }
 
-// The caller's side adds these causes, because gateways of earlier versions give none.
+// These causes follow from the error and the call, so gateways do not send them.
 Answer with_cause(Answer answer, const Call& call) {
   if (error_of(answer) == errc::limit && !call.consumer().empty())
     return failure(errc::limit, ErrorCause::too_many_consumers);
@@ -90,20 +89,6 @@ Duration Client::round_trip(const Id& group) {
 Call::Keep Client::keep_for(const Id& group) {
   const auto place = host_.scribe.view(group);
   return place && place->root ? Call::IF_IN_TREE : Call::YES;
-}
-
-void Client::commit(const Call& request, OnAnswer done) {
-  call(request, [this, request, done = std::move(done)](Answer&& refusal) {
-    if (error_of(refusal) != errc::bad_position) return done(std::move(refusal));
-    const Call describe = make_call(Call::DESCRIBE, name_of(request), proof_of(request));
-    call(describe, [this, again = request, done](Answer&& answer) mutable {
-      if (answer.error() != 0) return done(std::move(answer));
-      if (!contains(answer.head(), {again.epoch(), again.position()}))
-        return done(failure(errc::bad_position));
-      again.set_epoch(answer.head().epoch());
-      call(std::move(again), done);
-    });
-  });
 }
 
 void Client::attempt(const ExchangePtr& exchange) {

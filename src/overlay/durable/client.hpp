@@ -31,10 +31,6 @@ class Client final : public LogCaller {
   // The gateway that is known to serve the log, if any.
   PeerRef gateway_of(const Id& group) const;
 
-  // Makes a COMMIT or FORGET call. A gateway of an earlier version accepts only the log's original
-  // epoch.
-  void commit(const Call& request, OnAnswer done);
-
   // Defines the group only once a gateway is known to be able to store it. Repeating an
   // interrupted creation completes it.
   void create(Call call, Define define, scribe::CreateCompletion done);

@@ -5,8 +5,8 @@
 // epochs with their first positions. An epoch and a position identify one message, and a reader
 // that holds them can tell whether the log still continues from there.
 //
-// Messages that precede the listed epochs have the log's original epoch, Head::epoch. Peers of
-// earlier versions use that one for every message.
+// Messages that precede the listed epochs have the log's original epoch, Head::epoch. Stored
+// logs, positions and cursors from before there were epochs use that one for every message.
 #pragma once
 
 #include <canopy/flow.hpp>

@@ -20,7 +20,7 @@ ReadAhead::ReadAhead(LogCaller& caller, Call read, std::function<void()> on_answ
       on_answer_(std::move(on_answer)) {}
 
 void ReadAhead::resume(const Answer& answer) {
-  enabled_ = answer.windows();
+  enabled_ = true;
   head_ = answer.head();
   from_ = 0;
   if (!ranges_.empty() || head_.first() > head_.last()) return;
@@ -79,7 +79,7 @@ ReadAhead::Ranges::iterator ReadAhead::request(std::uint64_t first, std::uint64_
 void ReadAhead::answered(std::uint64_t first, std::uint64_t call, Answer&& answer) {
   const auto found = ranges_.find(first);
   if (found == ranges_.end() || found->second.call != call) return;
-  if (answer.error() != 0 || !answer.windows()) {
+  if (answer.error() != 0) {
     enabled_ = false;
     erase(found);
     on_answer_();

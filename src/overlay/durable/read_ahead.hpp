@@ -25,7 +25,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   ReadAhead& operator=(const ReadAhead&) = delete;
 
   // Takes note of a successful OPEN or ordinary READ. Nothing is fetched before the first one,
-  // after an irregularity, or from a gateway of 0.1.1 or 0.2.0.
+  // or after an irregularity.
   void resume(const Answer& answer);
   // Fetches from `next` towards `last`, which the log must have. `time` is Call::time. Returns
   // whether the page at `next` is here or under way.

@@ -20,8 +20,7 @@ void ReadProgress::on_multicast(const StreamPosition& last, bool used) {
     return;
   }
   if (!used) dropped_ = std::max(dropped_, last.sequence);
-  // A publisher of an earlier version gives the original epoch also to the messages of later ones.
-  if (last.sequence > known_.sequence && last.epoch != head_.epoch()) known_ = last;
+  if (last.sequence > known_.sequence) known_ = last;
 }
 
 // After a takeover, the hole may belong to either epoch. Guessing would look like a restore.

@@ -127,12 +127,8 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
 void Server::answer_rival(const Request& request) {
   Call call = request.call;
   call.set_kind(Call::GET_DEFINITION);
-  store(group_of(call), call, [done = request.done, wanted = call.first_store()](Answer&& answer) {
-    if (answer.error() != 0) return done(failure(error_of(answer)));
-    // A partition's owner of 0.2.0 or earlier has not compared the stores.
-    const auto stored = wire::decode_state(answer.definition());
-    done(failure(stored && stored->first_store == wanted ? errc{} : errc::no_such_group));
-  });
+  store(group_of(call), call,
+        [done = request.done](Answer&& answer) { done(failure(error_of(answer))); });
 }
 
 void Server::note_forgotten_ids(const std::string& group, const Answer& answer) {

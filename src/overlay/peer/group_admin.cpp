@@ -121,11 +121,7 @@ void GroupAdmin::compare_settings(const wire::GroupName& name, const CreateOptio
       result.retention_differs = result.retention != options.retention;
       done->complete({}, result);
     };
-    logs_.call(durable::make_call(durable::Call::GET_RETENTION, name),
-               [this, name, report = durable::OnAnswer(compare)](durable::Answer&& answer) {
-                 if (error_of(answer) != errc::version) return report(std::move(answer));
-                 logs_.call(durable::make_call(durable::Call::DESCRIBE, name), report);
-               });
+    logs_.call(durable::make_call(durable::Call::GET_RETENTION, name), compare);
   });
   node_.after_input();
 }

@@ -28,7 +28,6 @@ class DistantLog : public testing::Test, public durable::LogCaller {
     kept |= call.keep() != Call::NO;
     after(crossing(up_free, call.ByteSizeLong()), [=, this] {
       Answer answer = call.kind() == Call::READ ? read(call) : log.run(call);
-      if (is_old) answer.clear_windows();
       after(crossing(down_free, answer.ByteSizeLong()), [=, this] {
         --calls;
         done(Answer(answer));
@@ -112,7 +111,6 @@ class DistantLog : public testing::Test, public durable::LogCaller {
 
   std::size_t megabits = 50;
   Duration delay = 50ms;
-  bool is_old = false;
   MonoTime time, up_free, down_free;
   Duration busy{};
   std::size_t calls = 0;
@@ -176,16 +174,6 @@ TEST_F(DistantLog, AStoppedReaderReturnsAScarceBudget) {
   EXPECT_FALSE(room.has_room_for(1U << 20));
   for (int second = 0; second < 5; ++second) ahead->tick();
   EXPECT_TRUE(room.has_room_for(1U << 20));
-}
-
-TEST_F(DistantLog, AnOlderGatewayGetsEightAppendsAndNoRanges) {
-  is_old = true;
-  megabits = 300;
-  append(300);
-  EXPECT_EQ(most_calls, durable::appends_in_flight_max);
-  open();
-  replay();
-  EXPECT_EQ(next, 1U);
 }
 
 TEST_F(DistantLog, PagesOfARestoredLogAreNotUsed) {

@@ -59,8 +59,6 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
   }
 
   void call(durable::Call request, durable::OnAnswer done) override {
-    if (old_gateway && request.kind() == durable::Call::APPEND_IF)
-      return after({}, [done] { done(durable::failure(errc::version)); });
     logs->call({"", {}, durable::to_buffer(request)}, [=, this](const queue::Outcome& outcome) {
       if (!outcome) return after({}, [=, this] { call(request, done); });
       durable::Answer answer;
@@ -147,7 +145,6 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
   std::vector<Placed> placed;
   std::vector<boost::system::error_code> refusals;
   std::size_t ids_forgotten = 0;
-  bool old_gateway = false;
 };
 
 TEST_P(PublishIdsTest, EachIdIsStoredOnceAcrossFailuresAndRestarts) {
@@ -282,10 +279,9 @@ TEST_P(PublishIdsTest, AConditionDecidesOnlyItsOwnMessageAcrossFailuresAndRestar
   for (int step = 0; step < 60; ++step) {
     const std::string name = std::to_string(random.below(5));
     const std::uint64_t expected = last[name] + random.below(2);
-    old_gateway = random.chance(0.1);
     const auto error = publish_after(name, expected);
-    if (old_gateway || expected != last[name]) {
-      ASSERT_EQ(error, old_gateway ? errc::version : errc::conflict);
+    if (expected != last[name]) {
+      ASSERT_EQ(error, errc::conflict);
     } else {
       ASSERT_FALSE(error);
       log.push_back(name);

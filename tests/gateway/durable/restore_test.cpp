@@ -114,7 +114,7 @@ TEST_F(RestoredLog, ALostPositionCannotBeCommitted) {
   EXPECT_EQ(commit(lost), errc::bad_position);
   EXPECT_EQ(commit(kept), errc{});
   EXPECT_EQ(commit(latest), errc{});
-  EXPECT_EQ(commit({head().epoch(), 9}), errc{}) << "as a peer of an earlier version does";
+  EXPECT_EQ(commit({head().epoch(), 9}), errc{}) << "a stored position may have the original epoch";
 }
 
 TEST_F(RestoredLog, ARestoreIsNoticedOnAMachineWhoseClockIsBehind) {

@@ -125,8 +125,7 @@ void LogReader::seek() {
 void LogReader::on_time_found(const durable::Answer& answer) {
   const std::uint64_t wanted = options_.from->value;
   const auto here = now_ms();
-  // A gateway of an earlier release does not give its time.
-  const std::uint64_t now = answer.time() != 0 ? answer.time() : here;
+  const std::uint64_t now = answer.time();
   const bool ahead = wanted > now && answer.position() > answer.head().last();
   if (ahead && wanted - now <= durable::clock_skew_ms_max)
     return later(std::chrono::milliseconds(wanted - now), &LogReader::seek);
@@ -202,7 +201,7 @@ void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
     subscription_->offer(std::move(run), multicast.count);
   } else if (!progress_) {
     multicast_while_opening_ = true;
-  } else if (!multicast.stored) {  // A peer of an earlier version has forwarded it.
+  } else if (!multicast.stored) {  // It was published before the group became durable.
     progress_->poll();
   } else {
     const StreamPosition first{run.epoch, run.position};
@@ -288,8 +287,7 @@ void LogReader::on_end_found(const durable::Answer& answer) {
   if (!end_search_) return;
   const std::uint64_t wanted = end_search_->time_ms;
   const std::uint64_t asked_at = end_search_->asked_at_ms;
-  // A gateway of an earlier release does not give its time.
-  const std::uint64_t now = answer.time() != 0 ? answer.time() : asked_at;
+  const std::uint64_t now = answer.time();
   // The end is known once the log has a later message, or can get no earlier one any more.
   const bool has_later_message = answer.position() <= answer.head().last();
   const bool has_time_passed = now > wanted && now - wanted >= log_write_time_ms;

@@ -8,7 +8,7 @@ namespace canopy::node {
 namespace {
 
 // Returns the page's message at `position`, if it has this subject. The subject must be checked,
-// because gateways up to 0.4.0 give the position of the log's last message, whatever its name.
+// because the log may have been restored since it gave the position.
 std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::uint64_t position,
                                               std::string_view subject) {
   durable::Chunk chunk;
