@@ -22,13 +22,7 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   wire::Hello hello;
   hello.cluster = identity.cluster_uuid;
   hello.cluster_name = identity.cluster;
-  hello.features = wire::feature::flow_control;
-  hello.features |= wire::feature::checks | wire::feature::fragments | wire::feature::relay_plans;
-  hello.features |= wire::feature::interest_table | wire::feature::routes;
-  hello.features |= wire::feature::shared_rounds | wire::feature::passes_copies;
-  hello.features |= wire::feature::recovery;
-  hello.features |= wire::feature::no_private_store;
-  if (options.settings_from_seed) hello.features |= wire::feature::wants_settings;
+  hello.wants_settings = options.settings_from_seed;
   hello.peer.id = identity.id;
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;

@@ -111,7 +111,7 @@ void Overlay::seed_accepted(const wire::Hello& seed) {
   adopt_settings(options_, seed.settings);
   config_ = overlay_config(options_);
   wire::Hello hello = links_.self();
-  hello.features &= ~wire::feature::wants_settings;
+  hello.wants_settings = false;
   hello.settings = offered_settings(options_);
   if (hello.settings != links_.self().settings)
     log::info("{}: took the shared settings of its seed '{}'", options_.name, seed.peer.name);
@@ -123,7 +123,7 @@ void Overlay::seed_accepted(const wire::Hello& seed) {
 
 void Overlay::announce_private_store() {
   wire::Hello hello = links_.self();
-  hello.features &= ~wire::feature::no_private_store;
+  hello.has_private_store = true;
   links_.set_self(std::move(hello));
 }
 

@@ -114,7 +114,7 @@ std::optional<wire::HelloReject> Bootstrap::screen(const wire::Hello& hello,
 
 void Bootstrap::connected(PeerRef peer, const wire::Hello& hello) {
   has_met_peers_ = true;
-  life_.gone().set_stores(hello.peer.id, (hello.features & wire::feature::no_private_store) == 0);
+  life_.gone().set_stores(hello.peer.id, hello.has_private_store);
   life_.linked(peer, !hello.cluster.is_nil(), net::mono_now());
   if (!hello.cluster.is_nil()) pastry_.met(peer);
 }

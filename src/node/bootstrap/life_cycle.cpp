@@ -155,8 +155,8 @@ void LifeCycle::caller_joining(const wire::Candidates& candidates, MonoTime now)
 
 void LifeCycle::update_election(MonoTime now) {
   election_due_ = now + Election::update_interval;
-  // While a seed has a cluster, this node is no candidate.
-  const bool is_open = seeds_.offered().empty();
+  // While a seed has a cluster, this node is no candidate. One of another version may have one.
+  const bool is_open = seeds_.offered().empty() && !seeds_.any_has_other_version();
   const SeedSurvey survey = is_open ? seeds_.survey() : SeedSurvey{.missing = 1};
   const bool forced = is_open && facts_.may_found && out_of_patience_ && !survey.has_incompatible;
   if (!election_.update(survey, forced, now)) {
@@ -262,9 +262,10 @@ void LifeCycle::seed_failed(const std::string& seed, boost::system::error_code e
     return proceed(now);
   }
   const bool incompatible = is_incompatibility(error);
-  const Duration pause = incompatible         ? seeds_.refused(seed, now)
-                         : is_distrust(error) ? seeds_.distrusted(seed, now)
-                                              : seeds_.failed(seed, now);
+  const Duration pause = error == errc::version ? seeds_.has_other_version(seed, now)
+                         : incompatible         ? seeds_.refused(seed, now)
+                         : is_distrust(error)   ? seeds_.distrusted(seed, now)
+                                                : seeds_.failed(seed, now);
   if (incompatible && phase_ != Phase::active && contacts_.empty() && seeds_.all_refuse()) {
     stop();
     return host_.give_up(error, fmt::format("{} refuses: {}", described(seed), text));

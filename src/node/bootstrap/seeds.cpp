@@ -95,7 +95,7 @@ Duration Seeds::failed(std::string_view address, MonoTime now) {
   seed->offer.reset();
   seed->state = State::waiting;
   seed->tried = true;
-  seed->refuses = seed->distrusts = false;
+  seed->refuses = seed->has_other_version = seed->distrusts = false;
   seed->next = now + pause;
   return pause;
 }
@@ -107,12 +107,22 @@ Duration Seeds::refused(std::string_view address, MonoTime now) {
   return pause;
 }
 
+Duration Seeds::has_other_version(std::string_view address, MonoTime now) {
+  const Duration pause = refused(address, now);
+  if (Seed* seed = find(address)) seed->has_other_version = seed->refuses;
+  return pause;
+}
+
+bool Seeds::any_has_other_version() const {
+  return std::ranges::any_of(seeds_, &Seed::has_other_version);
+}
+
 void Seeds::connected(std::string_view address) {
   Seed* seed = find(address);
   if (!seed) return;
   seed->state = State::connected;
   seed->tried = true;
-  seed->refuses = seed->distrusts = false;
+  seed->refuses = seed->has_other_version = seed->distrusts = false;
   seed->failures = 0;
 }
 

@@ -66,6 +66,10 @@ class Seeds {
   // The dial led to a peer of another cluster, which a later one need not.
   Duration refused(std::string_view address, MonoTime now);
 
+  // The dial led to a peer of another protocol version, which may well belong to this cluster.
+  Duration has_other_version(std::string_view address, MonoTime now);
+  bool any_has_other_version() const;
+
   // A peer is there, but one side does not accept the other's certificate.
   Duration distrusted(std::string_view address, MonoTime now);
 
@@ -111,7 +115,8 @@ class Seeds {
     MonoTime next{};  // while waiting
     unsigned failures = 0;
     bool tried = false;
-    bool refuses = false;  // said so at the last dial
+    bool refuses = false;            // said so at the last dial
+    bool has_other_version = false;  // is why it refuses
     bool distrusts = false;
     std::optional<Uuid> offer;
     bool remembered = false;

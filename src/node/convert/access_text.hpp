@@ -9,7 +9,8 @@
 
 namespace canopy::node {
 
-// Like add_to(), but also accepts the verbatim form of a token, which older clients present.
+// Like add_to(), but also accepts the verbatim form of a token, which stored access lists may
+// require.
 std::string add_creator(Grant& grant, std::string_view text);
 
 // A token, or what is wrong with it.

@@ -125,11 +125,11 @@ void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findin
       return outbound(
           Severity::error,
           "Correct --join or the cluster options, or move one side with --leave-cluster.");
-    case PeerOutcome::older_version:
+    case PeerOutcome::other_version:
       return findings.push_back(
-          {"version", Severity::warning,
-           peer.label + " runs an older release, which cannot be checked further",
-           "Upgrade that peer."});
+          {"version", Severity::error, connection_failure(peer),
+           "Peers of different protocol versions cannot form one ring. Stop all daemons, upgrade "
+           "them, and start them again."});
   }
 }
 

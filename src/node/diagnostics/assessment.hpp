@@ -60,7 +60,7 @@ struct PeerFacts {
     refused,
     busy,  // or leaving, which says nothing about its health
     other_cluster,
-    older_version,
+    other_version,  // of the protocol
     self,
     answered,
   };

@@ -24,7 +24,7 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
     case wire::RejectCode::checked: facts.outcome = Outcome::answered; break;
     case wire::RejectCode::busy:
     case wire::RejectCode::shutting_down: facts.outcome = Outcome::busy; break;
-    case wire::RejectCode::version: facts.outcome = Outcome::older_version; break;
+    case wire::RejectCode::version: facts.outcome = Outcome::other_version; break;
     case wire::RejectCode::self:
       facts.outcome = expected_name.empty() ? Outcome::self : Outcome::closed;
       break;
@@ -41,8 +41,7 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
   facts.disk_full = answer.disk_full;
   facts.clock_offset = answer.time - net::wall_now();
   facts.certificate.expiry = answer.certificate_expiry;
-  if (answer.certificate_margin_s != 0)
-    facts.certificate.margin = std::chrono::seconds(answer.certificate_margin_s);
+  facts.certificate.margin = std::chrono::seconds(answer.certificate_margin_s);
   return facts;
 }
 
@@ -132,8 +131,7 @@ void Doctor::verify_advertised(const wire::Hello& linked_peer) {
         "{}: advertises the loopback address {}, which peers on other hosts cannot connect to. {}",
         options_.name, address, inbound_remedy);
   }
-  if ((loopback && options_.advertise.empty()) || !(linked_peer.features & wire::feature::checks))
-    return;
+  if (loopback && options_.advertise.empty()) return;
   advertised_verified_ = true;
   check(peer, wire::Check::both_ways,
         [this, address](const PeerFacts& facts, const std::string& name) {

@@ -32,7 +32,7 @@ struct StoragePlace {
   std::string gateway = {};
   Kind kind = Kind::local;
   std::string identity = {};                    // equal for gateways that share their queues
-  std::optional<SharedSettings> settings = {};  // unknown up to release ae117b8c
+  std::optional<SharedSettings> settings = {};  // unless its queues are local
 };
 
 struct GatewayFacts {

@@ -33,8 +33,7 @@ bool has_address(const PeerDescriptor& peer, const Endpoint& address) {
 
 bool is_connection_problem(const PeerFacts& peer) {
   if (peer.role == PeerFacts::Role::failed && is_transient(peer.peer)) return false;
-  return peer.outcome != PeerFacts::Outcome::self &&
-         peer.outcome != PeerFacts::Outcome::older_version && !peer.error.empty();
+  return peer.outcome != PeerFacts::Outcome::self && !peer.error.empty();
 }
 
 }  // namespace
@@ -278,11 +277,6 @@ void HealthMonitor::check_peers(const ExaminationPtr& run, bool with_seeds) {
 }
 
 void HealthMonitor::check_peer(const ExaminationPtr& run, const PeerFacts& subject) {
-  // The first release logs every check as a refused link, so it is asked only once.
-  for (const PeerFacts& earlier : peers_)
-    if (subject.role == PeerFacts::Role::neighbor && is_same_subject(earlier, subject) &&
-        earlier.outcome == PeerFacts::Outcome::older_version)
-      return run->peers.push_back(earlier);
   ++run->pending;
   parts_.doctor.check(subject.peer, wire::Check::both_ways,
                       [this, run, subject](PeerFacts facts, const std::string& name) {

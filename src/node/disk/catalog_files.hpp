@@ -2,7 +2,7 @@
 //
 //   "canopy catalog 1\n" | CatalogCopy of durable.proto | SHA-256 of all that
 //
-// Releases up to 0.4.0 ignore these files. Both functions block on the disk.
+// Both functions block on the disk.
 #pragma once
 
 #include <vector>

@@ -25,7 +25,7 @@ namespace canopy::node {
 struct KnownPeer {
   std::string address;        // endpoint, as text
   WallTime seen{};            // in the ring, last
-  std::string name{};         // empty up to version 0.4.0
+  std::string name{};         // a stored list may lack it
   bool holds_copies = false;  // it was a lasting neighbour at the latest look
   bool operator==(const KnownPeer&) const = default;
 };

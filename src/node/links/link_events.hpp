@@ -59,7 +59,7 @@ class LinkEvents {
   // A compatible peer asks for a connectivity check. The callee replies once, now or later.
   using CheckReply = std::function<void(const wire::HelloReject&)>;
   virtual void check_requested(const wire::Hello&, const CheckReply& reply) {
-    reply({wire::RejectCode::version, "this peer does not answer checks"});
+    reply({wire::RejectCode::busy, "this peer does not answer checks"});
   }
 
   // Whether to keep a link that has been idle for long.

@@ -133,7 +133,7 @@ class Links final : private LinkHost {
 
   // Handshakes (links_handshake.cpp)
   std::optional<wire::HelloReject> refusal_of(const Link& link, const wire::Hello& hello) const;
-  void answer_check(Link& link, wire::Hello hello);
+  void answer_check(Link& link, const wire::Hello& hello);
   bool note_refusal(const Link& link, const wire::HelloReject& reject);
   void refuse_namesake(Link& link, const PeerDescriptor& other);
   void refuse(Link& link, const wire::HelloReject& reject);

@@ -161,7 +161,6 @@ void Links::greet(DialResult result, PeerEntry* wanted, AddressDial request, Enc
   hello.check = request.check;
   hello.callee = wanted ? peers_[wanted->peer()].name : request.callee;
   hello.settings.clear();
-  if (hello.check != wire::Check::none) hello.version_min = hello.version_max = 0;
   link->use.request = std::move(request);
   if (wanted) wanted->greeting = link;
   const auto credentials = encryption == Encryption::off ? nullptr : tls_.credentials();

@@ -51,17 +51,15 @@ HelloReject unexpected_peer(const std::string& wanted, const std::string& found)
 void Links::link_hello(Link& link, wire::Hello hello) {
   if (const auto problem = tls_.authenticate(link.tls(), hello.peer.name))
     return refuse(link, {RejectCode::wrong_peer, problem->text});
+  if (const auto reject = wire::check_version(self_, hello)) return refuse(link, *reject);
   if (hello.check != wire::Check::none && link.side() == Link::Side::accepted)
-    return answer_check(link, std::move(hello));
+    return answer_check(link, hello);
   if (!hello.callee.empty() && hello.callee != self_.peer.name && hello.peer.id != self_.peer.id)
     return refuse(link, unexpected_peer(hello.callee, self_.peer.name));
-  // Up to version 0.4.0, a peer also answers calls that are meant for another.
   const AddressDial& request = link.use.request;
-  if (!request.callee.empty() && request.callee != hello.peer.name)
-    return refuse(link, unexpected_peer(request.callee, hello.peer.name));
   if (const auto reject = request.screen ? request.screen(hello) : events_.screen(hello))
     return refuse(link, *reject);
-  link.use.wants_settings = (hello.features & wire::feature::wants_settings) != 0;
+  link.use.wants_settings = hello.wants_settings;
   if (const auto reject = refusal_of(link, hello)) return refuse(link, *reject);
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
   const PeerRef peer = peers_.intern(hello.peer);
@@ -89,8 +87,7 @@ std::optional<HelloReject> Links::refusal_of(const Link& link, const wire::Hello
   return std::nullopt;
 }
 
-void Links::answer_check(Link& link, wire::Hello hello) {
-  hello.version_min = hello.version_max = self_.version_max;
+void Links::answer_check(Link& link, const wire::Hello& hello) {
   const auto reject = refusal_of(link, hello);
   if (reject && reject->code != RejectCode::not_member) return refuse(link, *reject);
   events_.check_requested(hello, guarded([this, number = link.number()](const HelloReject& answer) {
@@ -132,7 +129,9 @@ void Links::refuse_quietly(Link& link, const HelloReject& reject) {
   if (link.side() == Link::Side::dialled) greeting_failed(link, errc_of(reject.code), reject.text);
 }
 
-void Links::link_rejected(Link& link, const HelloReject& reject) {
+void Links::link_rejected(Link& link, const HelloReject& received) {
+  const HelloReject reject =
+      wire::interpret(received, "the peer at " + format_endpoint(link.remote()), self_);
   if (reject.code != RejectCode::checked) ++counters_.rejects_received;
   end_handshake(link);
   if (const AddressDial& request = link.use.request; request.done && request.refused) {

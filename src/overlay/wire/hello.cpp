@@ -66,6 +66,14 @@ std::map<std::string, std::string> read_settings(detail::Reader& reader, const P
   return settings;
 }
 
+// A message without a version is of version 1.
+template <class Proto>
+std::uint16_t read_version(detail::Reader& reader, const Proto& from) {
+  std::uint16_t version = 0;
+  reader.get(version, std::max(from.version(), 1U), "version");
+  return version;
+}
+
 WallTime read_wall_time(std::uint64_t ms) {
   constexpr std::uint64_t end_of_year_9999 = 253'402'300'799'000;
   return WallTime(std::chrono::milliseconds(std::min(ms, end_of_year_9999)));
@@ -132,19 +140,33 @@ std::optional<HelloReject> check_parameters(const Hello& mine, const Hello& thei
 
 }  // namespace
 
+std::optional<HelloReject> check_version(const Hello& mine, const Hello& theirs) {
+  if (theirs.version == mine.version) return std::nullopt;
+  // In protocol version 1, this code in the answer to a check says that its sender is outdated.
+  const RejectCode code =
+      theirs.check == Check::none ? RejectCode::version : RejectCode::wrong_peer;
+  return HelloReject{
+      .code = code,
+      .text = version_mismatch({name_of(mine), mine.version}, {name_of(theirs), theirs.version}),
+      .name = mine.peer.name,
+      .version = mine.version};
+}
+
+HelloReject interpret(HelloReject reject, std::string_view sender, const Hello& mine) {
+  if (reject.version == mine.version) return reject;
+  if (!reject.name.empty()) sender = reject.name;
+  return {.code = RejectCode::version,
+          .text = version_mismatch({sender, reject.version}, {name_of(mine), mine.version}),
+          .version = reject.version};
+}
+
 std::optional<HelloReject> check_compatible(const Hello& mine, const Hello& theirs) {
+  if (auto reject = check_version(mine, theirs)) return reject;
   if (auto reject = check_identity(theirs)) return reject;
   const bool same_id = theirs.peer.id == mine.peer.id;
   if (same_id && theirs.peer.incarnation == mine.peer.incarnation) {
     return HelloReject{RejectCode::self,
                        fmt::format("the address leads back to {} itself", name_of(mine))};
-  }
-  if (theirs.version_min > mine.version_max || mine.version_min > theirs.version_max) {
-    return HelloReject{
-        RejectCode::version,
-        fmt::format("no common protocol version: {} supports {} to {}, but {} supports {} to {}",
-                    name_of(mine), mine.version_min, mine.version_max, name_of(theirs),
-                    theirs.version_min, theirs.version_max)};
   }
   if (auto reject = check_cluster(mine, theirs)) return reject;
   if (auto reject = check_parameters(mine, theirs)) return reject;
@@ -162,9 +184,8 @@ EncodedFrame encode(const Hello& hello) {
   }
   to.set_cluster_name(hello.cluster_name);
   detail::put_descriptor(to.mutable_peer(), hello.peer);
-  to.set_version_min(hello.version_min);
-  to.set_version_max(hello.version_max);
-  to.set_features(hello.features);
+  to.set_version(hello.version);
+  to.set_version_again(hello.version);
   to.set_digit_bits(hello.digit_bits);
   to.set_leaf_set_size(hello.leaf_set_size);
   put_candidates(to, hello.candidates);
@@ -172,6 +193,8 @@ EncodedFrame encode(const Hello& hello) {
   to.set_callee(hello.callee);
   to.set_seed_list(hello.seed_list);
   put_settings(to, hello.settings);
+  to.set_wants_settings(hello.wants_settings);
+  to.set_has_private_store(hello.has_private_store);
   return frame_of(frame_kind::hello, to);
 }
 
@@ -187,6 +210,7 @@ EncodedFrame encode(const HelloReject& reject) {
   put_settings(to, reject.settings);
   to.set_certificate_margin_s(reject.certificate_margin_s);
   to.set_disk_full(reject.disk_full);
+  to.set_version(reject.version);
   return frame_of(frame_kind::hello_reject, to);
 }
 
@@ -207,10 +231,7 @@ Decoded<Hello> decode_hello(const Frame& frame) {
   }
   to.cluster_name = reader.text(from.cluster_name(), "cluster name");
   to.peer = reader.descriptor(from.peer(), "peer");
-  reader.get(to.version_min, from.version_min(), "version_min");
-  reader.get(to.version_max, from.version_max(), "version_max");
-  if (to.version_min > to.version_max) reader.fail("its range of versions is empty");
-  to.features = from.features();
+  to.version = read_version(reader, from);
   reader.get(to.digit_bits, from.digit_bits(), "digit_bits");
   reader.get(to.leaf_set_size, from.leaf_set_size(), "leaf_set_size");
   to.candidates = read_candidates(reader, from);
@@ -219,6 +240,8 @@ Decoded<Hello> decode_hello(const Frame& frame) {
   to.callee = reader.text(from.callee(), "callee");
   to.seed_list = reader.text(from.seed_list(), "seed list");
   to.settings = read_settings(reader, from);
+  to.wants_settings = from.wants_settings();
+  to.has_private_store = from.has_private_store();
   if (!reader.problem().empty()) return malformed("Hello", reader.problem());
   return to;
 }
@@ -244,6 +267,7 @@ Decoded<HelloReject> decode_hello_reject(const Frame& frame) {
   to.settings = read_settings(reader, from);
   to.certificate_margin_s = from.certificate_margin_s();
   to.disk_full = from.disk_full();
+  to.version = read_version(reader, from);
   if (!reader.problem().empty()) return malformed("HelloReject", reader.problem());
   return to;
 }

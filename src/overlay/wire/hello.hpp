@@ -18,28 +18,9 @@
 #include "base/time.hpp"
 #include "base/uuid.hpp"
 #include "overlay/wire/frame.hpp"
+#include "overlay/wire/protocol_version.hpp"
 
 namespace canopy::wire {
-
-// The protocol versions that this build speaks.
-inline constexpr std::uint16_t protocol_version_min = 1;
-inline constexpr std::uint16_t protocol_version_max = 1;
-
-// Bits of Hello::features.
-namespace feature {
-inline constexpr std::uint64_t flow_control = 1;  // batches and credit
-inline constexpr std::uint64_t fragments = 2;     // frame_kind::link_fragment
-inline constexpr std::uint64_t relay_plans = 4;
-inline constexpr std::uint64_t checks = 1U << 8;  // answers a Check
-inline constexpr std::uint64_t interest_table = 1U << 9;
-inline constexpr std::uint64_t routes = 1U << 11;         // and loans; bit 10 is retired
-inline constexpr std::uint64_t shared_rounds = 1U << 12;  // of the interest table
-inline constexpr std::uint64_t passes_copies = 1U << 13;  // of root states, even if not their root
-inline constexpr std::uint64_t recovery = 1U << 16;       // keeps Chain, and knows RecoveryData
-// These two describe the sender, so they count even if the receiver lacks them.
-inline constexpr std::uint64_t wants_settings = 1U << 20;    // see Hello::settings
-inline constexpr std::uint64_t no_private_store = 1U << 21;  // no queues that only it knows of
-}  // namespace feature
 
 // A peer that has no cluster yet and takes part in the election of a founder.
 struct Candidate {
@@ -52,8 +33,7 @@ struct Candidate {
 using Candidates = std::vector<Candidate>;  // the sender is first
 inline constexpr std::size_t candidates_max = 128;
 
-// A Hello can ask for a connectivity check instead of a link. Such a Hello offers only protocol
-// version 0, so that peers without this feature refuse it instead of replacing a working link.
+// A Hello can ask for a connectivity check instead of a link.
 enum class Check : std::uint8_t {
   none = 0,
   one_way = 1,
@@ -64,18 +44,17 @@ struct Hello {
   Uuid cluster = {};  // nil: not a member yet, ready to join the other side's
   std::string cluster_name = {};
   PeerDescriptor peer = {};
-  std::uint16_t version_min = protocol_version_min;
-  std::uint16_t version_max = protocol_version_max;
-  std::uint64_t features = 0;  // optional abilities; both sides' "and" is used
+  std::uint16_t version = protocol_version;
   std::uint8_t digit_bits = 4;
   std::uint16_t leaf_set_size = 16;
   Candidates candidates = {};  // only while `cluster` is nil
   Check check = Check::none;
-  // The following are empty up to version 0.4.0.
   std::string callee = {};     // the name of the peer that the caller wants, unless any will do
   std::string seed_list = {};  // a digest of the sender's seeds
   // In the answer to a caller that wants them: the settings that must be equal on all peers.
   std::map<std::string, std::string> settings = {};
+  bool wants_settings = false;     // the sender has yet to take them from a seed
+  bool has_private_store = false;  // it stores queues that only it knows of
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -83,7 +62,7 @@ struct Hello {
 // Why a link is refused. Numbers are part of the protocol.
 enum class RejectCode : std::uint16_t {
   wrong_cluster = 1,   // another cluster's UUID or name
-  version = 2,         // no common protocol version
+  version = 2,         // another protocol version
   parameters = 3,      // digit bits or leaf set size differ
   duplicate_name = 4,  // another process has the same name (id)
   self = 5,            // the link leads back to its own process
@@ -104,15 +83,23 @@ struct HelloReject {
   std::string software = {};
   WallTime time = {};
   WallTime certificate_expiry = {};
-  // With checked: the settings that must be equal on all peers. Empty up to release ae117b8c.
+  // With checked: the settings that must be equal on all peers.
   std::map<std::string, std::string> settings = {};
-  // With checked: how long before its expiry the certificate is due. Zero up to version 0.4.0.
+  // With checked: how long before its expiry the certificate is due.
   std::uint32_t certificate_margin_s = 0;
-  // With checked: the sender cannot save groups for lack of space. False up to version 0.5.0.
+  // With checked: the sender cannot save groups for lack of space.
   bool disk_full = false;
+  std::uint16_t version = protocol_version;  // the sender's
 
   friend bool operator==(const HelloReject&, const HelloReject&) = default;
 };
+
+// The refusal to send to a peer of another protocol version. Its text says which to upgrade.
+std::optional<HelloReject> check_version(const Hello& mine, const Hello& theirs);
+
+// What a refusal from `sender` means here. If the versions differ, that is the reason, whatever
+// else the refusal says.
+HelloReject interpret(HelloReject reject, std::string_view sender, const Hello& mine);
 
 // Nothing if the two can talk; else the refusal to send, whose text names
 // exactly what differs and on which side. Both sides find the same code.

@@ -27,6 +27,7 @@ class ScriptedMember final : public LifeCycleHost {
   static Answer self() { return {.error = errc::denied}; }
   static Answer wrong_ca() { return {.error = errc::protocol}; }
   static Answer other_name() { return {.error = errc::wrong_cluster}; }
+  static Answer other_version() { return {.error = errc::version}; }
   static Answer candidate() { return {.error = errc::not_active}; }
 
   explicit ScriptedMember(const LifeCycle::Origin& origin, std::uint64_t seed = 1)
@@ -206,6 +207,26 @@ TEST(LifeCycle, GivesUpOnlyIfNoAddressOfItsSeedCanHelp) {
     EXPECT_EQ(node.failure == errc::wrong_cluster, other.error == errc::timed_out);
     EXPECT_FALSE(node.founded);
   }
+}
+
+TEST(LifeCycle, GivesUpIfItsSeedHasAnotherVersion) {
+  ScriptedMember node({.name = "n", .seeds = {"a"}, .may_found = true});
+  node.hosts = {{"a", ScriptedMember::other_version()}};
+  node.run(20s);
+  EXPECT_EQ(node.failure, errc::version);
+  EXPECT_FALSE(node.founded);
+}
+
+TEST(LifeCycle, AMajorityOfSeedsFoundsNoClusterWhileOneHasAnotherVersion) {
+  ScriptedMember node({.name = "n", .seeds = {"a", "b", "n"}});
+  node.hosts = {{"a", ScriptedMember::other_version()},
+                {"b", ScriptedMember::candidate()},
+                {"n", ScriptedMember::self()}};
+  node.run(60s);
+  EXPECT_FALSE(node.founded);
+  node.hosts["a"] = ScriptedMember::candidate();
+  node.run(60s);
+  EXPECT_TRUE(node.founded);
 }
 
 TEST(LifeCycle, IsNotReadyWhileItIsAloneAndRefused) {

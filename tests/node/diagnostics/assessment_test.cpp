@@ -95,6 +95,12 @@ TEST_F(AssessmentTest, NamesBothVersions) {
   EXPECT_EQ(problems(), "version warning: b runs 3, but this peer runs 2");
 }
 
+TEST_F(AssessmentTest, AnotherProtocolVersionIsAnError) {
+  facts_.peers[0].outcome = PeerFacts::Outcome::other_version;
+  facts_.peers[0].error = "upgrade b";
+  EXPECT_EQ(problems(), "version error: cannot connect to b: upgrade b");
+}
+
 TEST_F(AssessmentTest, GradesFreeSpace) {
   facts_.files = {"/data", {100ULL << 30, 0, 1 << 30}};
   EXPECT_EQ(problems(), "");

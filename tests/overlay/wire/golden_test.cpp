@@ -112,24 +112,23 @@ TEST(GoldenFrames, AMulticastSaysWhatItsBytesSay) {
 TEST(GoldenFrames, AHelloIsReadAndWrittenAsEver) {
   const Hello hello{.cluster = Uuid::from_random_bits(1, 2),
                     .cluster_name = "canopy",
-                    .peer = testing::sample_peer(1),
-                    .features = 5};
+                    .peer = testing::sample_peer(1)};
   const std::string bytes = from_hex(
-      "0000006a01000066"
+      "0000006801000064"
       "0a1000000000000040018000000000000002"  // cluster
       "120663616e6f7079"                      // its name
       "1a40"                                  // the peer:
       "0a14b36828398e513ae808e0c63582fb5dba635d7d15110168e5cf8b010000"
       "1a066e6f64652d31220d0a0831302e302e302e3110e939280132067a6f6e652d31"
-      "2001280130053804"  // versions, features, digit bits
-      "4010");            // leaf set
+      "200228023804"  // the version twice, digit bits
+      "4010");        // leaf set
   EXPECT_EQ(to_hex(bytes_of(encode(hello))), to_hex(bytes));
   with_frame(bytes, [&](const Frame& frame) { EXPECT_EQ(decode_hello(frame).value(), hello); });
 }
 
 TEST(GoldenFrames, ARefusalIsReadAndWrittenAsEver) {
   const HelloReject refusal{RejectCode::version, "no"};
-  const std::string bytes = from_hex("0000000a02000006080212026e6f");
+  const std::string bytes = from_hex("0000000d02000009080212026e6fd00702");
   EXPECT_EQ(to_hex(bytes_of(encode(refusal))), to_hex(bytes));
   with_frame(bytes,
              [&](const Frame& frame) { EXPECT_EQ(decode_hello_reject(frame).value(), refusal); });

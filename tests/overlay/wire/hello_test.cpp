@@ -22,8 +22,7 @@ using testing::number_field;
 Hello hello_of(unsigned peer) {
   return {.cluster = Uuid::from_random_bits(1, 2),
           .cluster_name = "canopy",
-          .peer = testing::sample_peer(peer),
-          .features = 5};
+          .peer = testing::sample_peer(peer)};
 }
 
 Hello changed(Hello hello, const std::function<void(Hello&)>& change) {
@@ -34,8 +33,9 @@ Hello changed(Hello hello, const std::function<void(Hello&)>& change) {
 TEST(Hello, SurvivesTheRoundTrip) {
   for (const Hello& hello : {hello_of(1), hello_of(3), Hello{}, changed(hello_of(2), [](Hello& h) {
                                h.cluster = {};
-                               h.version_max = 65535;
-                               h.features = ~std::uint64_t{0};
+                               h.version = 65535;
+                               h.wants_settings = true;
+                               h.has_private_store = true;
                                h.digit_bits = 8;
                                h.leaf_set_size = 65535;
                              })}) {
@@ -63,8 +63,7 @@ TEST(Hello, MalformedOnesAreRefusedWithTheirReason) {
       {peer + bytes_field(1, "short"), "cluster is a UUID of 5 bytes"},
       {peer + bytes_field(2, std::string(256, 'c')), "cluster name has a text of 256 bytes"},
       {peer + bytes_field(2, "\n"), "cluster name has a text that is not printable"},
-      {peer + number_field(4, 2) + number_field(5, 1), "its range of versions is empty"},
-      {peer + number_field(5, 65536), "version_max is 65536"},
+      {peer + number_field(4, 65536), "version is 65536"},
       {peer + number_field(7, 256), "digit_bits is 256"},
       {peer + number_field(8, 65536), "leaf_set_size is 65536"},
   };
@@ -148,9 +147,8 @@ TEST(CheckCompatible, NamesExactlyWhatDiffers) {
        "two separate clusters have the name 'canopy': node-1 has the UUID "
        "00000000-0000-4001-8000-000000000002, but node-2 has 00000000-0000-4003-8000-000000000004"
        ". To move a peer, restart it with --leave-cluster and its current UUID"},
-      {"version", changed(base, [](Hello& h) { h.version_min = 2, h.version_max = 4; }),
-       RejectCode::version,
-       "no common protocol version: node-1 supports 1 to 1, but node-2 supports 2 to 4"},
+      {"version", changed(base, [](Hello& h) { h.version = 3; }), RejectCode::version,
+       "node-1 uses protocol version 2, but node-2 uses version 3: upgrade node-1"},
       {"digits", changed(base, [](Hello& h) { h.digit_bits = 2; }), RejectCode::parameters,
        "node-1 has digits of 4 bits, but node-2 uses 2: all peers of a cluster need the same "
        "--digit-bits"},
@@ -184,9 +182,29 @@ TEST(CheckCompatible, PeersOfOneClusterFit) {
   EXPECT_FALSE(check_compatible(hello_of(1), hello_of(2)));
 }
 
-TEST(CheckCompatible, FeaturesAndOverlappingVersionsMayDiffer) {
-  const Hello later = changed(hello_of(2), [](Hello& h) { h.version_max = 7, h.features = 0; });
-  EXPECT_FALSE(check_compatible(hello_of(1), later));
+TEST(CheckCompatible, AnotherVersionIsNamedBeforeAnyOtherDifference) {
+  const Hello theirs = changed(hello_of(2), [](Hello& h) {
+    h.version = 1;
+    h.cluster_name = "other";
+    h.peer.id = {};
+  });
+  EXPECT_EQ(check_compatible(hello_of(1), theirs).value().text,
+            "node-2 uses protocol version 1, but node-1 uses version 2: upgrade node-2");
+}
+
+TEST(HelloReject, OfAnotherVersionSaysWhichSideToUpgrade) {
+  for (const RejectCode code : {RejectCode::version, RejectCode::checked}) {
+    const std::string header = number_field(1, static_cast<unsigned>(code)) + bytes_field(2, "no");
+    const auto without_version = decode_hello_reject({frame_kind::hello_reject, 0, header, {}});
+    const HelloReject reject = interpret(without_version.value(), "the seed", hello_of(1));
+    EXPECT_EQ(reject.code, RejectCode::version);
+    EXPECT_EQ(reject.text,
+              "the seed uses protocol version 1, but node-1 uses version 2: upgrade the seed");
+  }
+  EXPECT_EQ(interpret({.name = "node-2", .version = 3}, "the seed", hello_of(1)).text,
+            "node-1 uses protocol version 2, but node-2 uses version 3: upgrade node-1");
+  const HelloReject busy{RejectCode::busy, "later"};
+  EXPECT_EQ(interpret(busy, "the seed", hello_of(1)), busy);
 }
 
 TEST(CheckCompatible, OneThatBelongsToNoClusterFitsOneThatDoes) {

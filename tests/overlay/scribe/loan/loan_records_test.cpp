@@ -25,7 +25,7 @@ TEST(LoanRecords, KeepTheirEncoding) {
   }));
   const wire::LoanData data = copy.finish();
   EXPECT_EQ(to_hex(data.header.view()),
-            "000102030405010404"
+            "000102030405010404000000"
             "01010203040501"
             "02010102010304"
             "0301ac020102"

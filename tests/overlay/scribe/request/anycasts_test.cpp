@@ -92,6 +92,7 @@ TEST_F(AnycastsTest, AMessageSteeredToAMemberThatHasLeftReachesAnother) {
   steered.origin = root;
   steered.id = {net[root].peers().id(root), 1, 1};
   steered.body = Buffer::copy_of("job");
+  steered.within_ms = 1000;
   steered.balance.phase = wire::AnycastPhase::descend;
   steered.balance.attempt = steered.balance.hops = 1;
   net[refs[refs[1] == root ? 2 : 1]].peer->receive(root, steered);
