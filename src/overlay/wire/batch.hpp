@@ -4,6 +4,9 @@
 //     count > 1:  count * (u32 size | content)
 //
 // A batch of one is an ordinary content (content.hpp), and every run of a batch is a slice of it.
+//
+// This is a stored format, because logs and file catalogs hold it.
+// Bytes that were written once must stay readable.
 #pragma once
 
 #include <algorithm>

@@ -5,6 +5,9 @@
 // is the `body` of Publish, Multicast, Anycast and Reply.
 //
 //     u8 format = 1 | u8 pairs | pairs * (u8 key size | key | u16 value size | value) | payload
+//
+// This is a stored format, because logs and file catalogs hold it.
+// Bytes that were written once must stay readable.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,8 @@
 // How far a subscriber of best-effort messages has got in each publisher's stream. With its cursor,
 // any peer can fetch what it has missed (overlay/scribe/recovery/README.md). Plain values.
+//
+// This is a stored format, because bridges and clients keep it.
+// Bytes that were written once must stay readable.
 #pragma once
 
 #include <cstdint>

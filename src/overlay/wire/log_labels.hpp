@@ -1,5 +1,8 @@
 // What a log learns about the messages of a batch, beside their contents: their publish ids, and
 // the names that they were published to. Chunk in proto/durable.proto has the same fields.
+//
+// This is a stored format, because logs hold it.
+// Bytes that were written once must stay readable.
 #pragma once
 
 #include <array>

@@ -1,5 +1,8 @@
 // A group's state as bytes of its own, for disks: as it is in messages. Pure
 // functions.
+//
+// This is a stored format, because data directories and the logs of durable groups hold it.
+// Bytes that were written once must stay readable.
 #pragma once
 
 #include <string>
