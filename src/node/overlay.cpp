@@ -111,7 +111,7 @@ void Overlay::seed_accepted(const wire::Hello& seed) {
   adopt_settings(options_, seed.settings);
   config_ = overlay_config(options_);
   wire::Hello hello = links_.self();
-  hello.features &= ~wire::feature::wants_settings;
+  hello.wants_settings = false;
   hello.settings = offered_settings(options_);
   if (hello.settings != links_.self().settings)
     log::info("{}: took the shared settings of its seed '{}'", options_.name, seed.peer.name);
@@ -123,7 +123,7 @@ void Overlay::seed_accepted(const wire::Hello& seed) {
 
 void Overlay::announce_private_store() {
   wire::Hello hello = links_.self();
-  hello.features &= ~wire::feature::no_private_store;
+  hello.has_private_store = true;
   links_.set_self(std::move(hello));
 }
 
@@ -372,19 +372,16 @@ void Overlay::skip_timeouts() {
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
-  if (state_ < NodeState::active) definitions_.connected(hello);
   bootstrap_.connected(peer, hello);
   // After a wide outage, Pastry may have forgotten a leaf among all the failed peers. It takes the
   // leaf back once that answers.
   if (neighbors_.is_absent(peer)) peer_.pastry().measure(peer);
   doctor_.verify_advertised(hello);
-  peer_.interest().on_link(peer, hello.features);
   after_input();
 }
 
 void Overlay::disconnected(PeerRef peer, net::Disconnect reason) {
   bootstrap_.disconnected(peer);
-  peer_.interest().on_link(peer, std::nullopt);
   if (reason != net::Disconnect::idle) return unreachable(peer, {});
   after_input();
 }
@@ -411,14 +408,13 @@ void Overlay::input_handled() {
 }
 
 void Overlay::activated() {
-  definitions_.activated();
   bootstrap_.activated();
   monitor_.start();
 }
 
 // Whoever sees the node start may stop another one, which could hold the only other copies.
 bool Overlay::awaits_copies() {
-  return state_ == NodeState::active && (!peer_.scribe().has_caught_up() || definitions_.is_busy());
+  return state_ == NodeState::active && !peer_.scribe().has_caught_up();
 }
 
 void Overlay::finish_start() {
