@@ -18,7 +18,7 @@ constexpr const char* to_string(TransferState state) noexcept {
 
 // Of a receiver's command for a transfer. The numbers are part of the protocol.
 enum class CommandState : std::uint8_t {
-  unknown = 0,  // the receiver is of an earlier release, or lacks the files
+  unknown = 0,  // the receiver lacks the files
   none = 1,     // it has no command
   running = 2,  // or waiting for its turn
   succeeded = 3,
@@ -35,7 +35,7 @@ struct ReceiverStatus {
   TransferState state = TransferState::waiting;
   std::uint64_t done_bytes = 0;
   std::string problem = {};  // why it or its command has failed, or why it makes no progress
-  std::string machine = {};  // the receiver's own host name; empty for an earlier release
+  std::string machine = {};  // the receiver's own host name
   CommandState command = CommandState::unknown;
   // The host's own entries that the transfer has removed or overwritten.
   std::uint64_t lost_count = 0;

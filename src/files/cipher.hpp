@@ -28,7 +28,7 @@ std::optional<T> decrypt_as(std::string_view secret, const Buffer& bytes) {
   return plain ? parse_as<T>(*plain) : std::nullopt;
 }
 
-// The secret for a VersionFetch, which seeders of release 97d2126f therefore decline.
+// The secret for a VersionFetch.
 std::string version_secret(const Offer& offer);
 
 }  // namespace canopy::files

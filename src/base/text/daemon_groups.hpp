@@ -16,7 +16,7 @@ inline constexpr std::string_view daemon_creator = "$canopy-daemon";
 inline constexpr std::string_view storage_places_group = "storage.places";
 
 // A request that no member of its group takes goes to this group. A module registers as a fallback
-// responder for the whole cluster by joining it. Peers since ae117b8c expect these three texts.
+// responder for the whole cluster by joining it.
 inline constexpr std::string_view fallback_group = "nats.requests";
 // The last header of such a request, which names the original group.
 inline constexpr std::string_view fallback_name_header = "Canopy-Nats-Subject";

@@ -1,5 +1,4 @@
-// A worker with an embedded node in its default configuration. As a peer, it uses only the API of
-// release 8ee1399, so it measures what existing programs get. Endpoints are seeds, or the absolute
+// A worker with an embedded node in its default configuration. Endpoints are seeds, or the absolute
 // path of a control socket, which makes it that daemon's client.
 #include <algorithm>
 #include <deque>

@@ -114,6 +114,9 @@ bool LineReader::hand_over_lines() {
     }
     std::string_view line = without_carriage_return({buffer_.data() + begin_, end - begin_});
     if (number_ == 1) {
+      // Lines may hold any bytes, but UTF-16 cannot be split at the byte of a line feed.
+      if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff"))
+        throw Failure("line 1: the text is UTF-16: save it as UTF-8");
       line = without_byte_order_mark(line);
       if (without_byte_order_mark(buffer_).empty()) {  // an empty file with a byte order mark
         begin_ = end;

@@ -1079,7 +1079,7 @@ components:
         reasons: &missingReasons
           type: object
           additionalProperties:
-            {type: string, enum: [no_answer, old_version, storage_failed, not_in_ring]}
+            {type: string, enum: [no_answer, storage_failed, not_in_ring]}
         groups:
           type: array
           items:

@@ -114,7 +114,7 @@ Failure refusal_of(const ServerAddress& server, const websocket::response_type& 
   if (status == 401 && server.token.empty())
     text = "a token is required: give --server-token-file or CANOPY_SERVER_TOKEN";
   else if (status == 404 && explained)
-    text = "it does not serve `canopy --server` at this path: check the URL, or upgrade canopyd";
+    text = "it does not serve `canopy --server` at this path: check the URL";
   else if (status == 426 || (!explained && status < 500))
     text += ". The URL must lead to a daemon's --http listener, and a proxy must pass WebSockets";
   return Failure(fmt::format("{} refused the connection: {}", server.url, text),

@@ -61,7 +61,7 @@ void complain_of_receivers(const FileTransfer& transfer, bool awaits_commands) {
       complain(fmt::format("{} has the files, but its --exec has not ended{}", each.host, where));
     else if (each.command == CommandState::unknown && awaits_commands)
       complain(
-          fmt::format("{} has the files, but cannot report its --exec: upgrade it", each.host));
+          fmt::format("{} has the files, but the state of its --exec is unknown", each.host));
   }
 }
 
