@@ -107,6 +107,7 @@ class Command(unittest.TestCase):
     def test_tiny_runs(self):
         for command, figure in {
             "clients --rows https --clients 20": "subscribed_kib",
+            "command --rows join-pipe --megabytes 1": "per_s",
             "copies --groups 100 --seconds 6": "repair_s",
             "durable --systems canopy --megabytes 1": "replay_per_s",
             "migration --messages 1000": "second.seconds",

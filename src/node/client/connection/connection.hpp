@@ -53,8 +53,6 @@ class Connection {
   std::uint64_t start(control::RequestEnvelope request, Handler handler);
   // Ends a request, if it is in progress. Its handler is not called again.
   void cancel(std::uint64_t id);
-  // The same, but the daemon is not told.
-  void forget(std::uint64_t id) { handlers_.erase(id); }
   bool is_idle() const noexcept { return handlers_.empty(); }
 
   // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.
