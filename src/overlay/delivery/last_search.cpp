@@ -7,13 +7,9 @@ namespace {
 
 constexpr std::size_t asked_peers_max = 8;
 
-bool has_same_publisher(const wire::Multicast& one, const wire::Multicast& other) {
-  return one.id.publisher == other.id.publisher && one.id.incarnation == other.id.incarnation;
-}
-
 bool is_later(const LastSearch::Found& one, const LastSearch::Found& other) {
   if (one.message.id == other.message.id) return !one.may_be_late;
-  if (has_same_publisher(one.message, other.message))
+  if (wire::same_publisher(one.message.id, other.message.id))
     return one.message.id.sequence > other.message.id.sequence;
   return std::pair(one.may_be_late, one.age_ms) < std::pair(other.may_be_late, other.age_ms);
 }
@@ -70,7 +66,7 @@ void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) 
 // The tree has had all messages if it had another member with positions than the one that asks.
 bool LastSearch::is_tree_later(const wire::GroupName& name, const wire::Multicast& in_tree,
                                const wire::Multicast& routed) const {
-  if (has_same_publisher(in_tree, routed)) return in_tree.id.sequence > routed.id.sequence;
+  if (wire::same_publisher(in_tree.id, routed.id)) return in_tree.id.sequence > routed.id.sequence;
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(name.creator, name.name));
   return counts && counts->counted > 1;
@@ -136,7 +132,7 @@ void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(state->name.creator, state->name.name));
   const std::optional<wire::Multicast> known = host_.scribe.kept_last(message.group);
-  const bool replaces = !known || (has_same_publisher(*known, message)
+  const bool replaces = !known || (wire::same_publisher(known->id, message.id)
                                        ? known->id.sequence < message.id.sequence
                                        : counts && counts->waived != 0 && !found->may_be_late);
   if (replaces) host_.scribe.keep_last(std::move(message));

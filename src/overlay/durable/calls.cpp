@@ -51,9 +51,8 @@ boost::system::error_code error_code_of(const Answer& answer) {
 }
 
 Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels) {
-  const Id::Bytes publisher = publish.id.publisher.to_bytes();
   Chunk chunk;
-  chunk.mutable_publisher()->assign(publisher.begin(), publisher.end());
+  chunk.set_publisher(id_field(publish.id.publisher));
   chunk.set_incarnation(publish.id.incarnation);
   chunk.set_sequence(wire::first_id(publish).sequence);
   chunk.set_count(publish.count);

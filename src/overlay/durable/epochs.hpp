@@ -31,8 +31,8 @@ bool is_of_log(const Head& head, std::uint64_t epoch);
 // means that the log has gone back.
 std::uint64_t shared_length(const Head& head, const StreamPosition& end);
 
-// Like shared_length(), but for a position from a client. That may come from a peer of an earlier
-// version, so the original epoch is accepted for every message.
+// Like shared_length(), but for a position from a client. The client may have stored it before logs
+// had several epochs, so the original epoch is accepted for every message.
 std::uint64_t resumable_length(const Head& head, const StreamPosition& end);
 
 // Whether a position from a client is part of the log's history.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/wire/durable_messages.hpp"
+
 namespace canopy::interest {
 namespace {
 
@@ -13,11 +15,6 @@ constexpr unsigned fetch_attempts = 8;
 // Under overload, only one in this many differing digests leads to a comparison with the parent.
 constexpr unsigned skipped_digests_max = 3;
 constexpr int overtaken_wait = 2;  // A missing change has this many heartbeats to arrive by itself.
-
-template <class Message>
-bool parse(std::string_view bytes, Message& message) {
-  return message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-}
 
 }  // namespace
 
@@ -106,14 +103,14 @@ void Replicator::update_state() {
 
 bool Replicator::defers_ack(const wire::Multicast& message) const {
   pb::Round round;
-  return message.group == group_ && message.count == 1 && parse(message.body.view(), round) &&
-         round.is_request();
+  return message.group == group_ && message.count == 1 &&
+         durable::parse(message.body.view(), round) && round.is_request();
 }
 
 bool Replicator::on_multicast(const wire::Multicast& message) {
   if (message.group != group_) return false;
   pb::Round round;
-  if (message.count == 1 && parse(message.body.view(), round)) on_round(message.id, round);
+  if (message.count == 1 && durable::parse(message.body.view(), round)) on_round(message.id, round);
   return true;
 }
 
@@ -145,7 +142,7 @@ void Replicator::compare_with_parent() {
 
 void Replicator::apply_serialized(std::string_view bytes) {
   pb::Update update;
-  if (!parse(bytes, update)) return;
+  if (!durable::parse(bytes, update)) return;
   if (update.has_created()) names_.take(update.created());
   apply(update);
   if (update.asks_owners()) changes_.remind();

@@ -7,6 +7,7 @@
 #include "base/boot_mark.hpp"
 #include "base/text.hpp"
 #include "overlay/interest/member_rank.hpp"
+#include "overlay/wire/durable_messages.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::interest {
@@ -17,17 +18,11 @@ constexpr std::uint32_t owner_pages_max = 16'384;
 constexpr int owner_addresses_max = 16;
 constexpr std::size_t few_owners_max = 32;
 
-Id id_from(const std::string& text) {
-  Id::Bytes bytes{};
-  std::ranges::copy(text, bytes.begin());
-  return Id::from_bytes(bytes);
-}
-
 std::map<std::uint64_t, std::uint64_t> versions_by_mark(const pb::Fetch& fetch) {
   std::map<std::uint64_t, std::uint64_t> known;
   for (const pb::Version& version : fetch.known()) {
-    if (version.id().size() == Id::byte_count)
-      known[boot_mark(id_from(version.id()), version.incarnation())] = version.version();
+    if (const std::optional<Id> id = durable::id_in(version.id()))
+      known[boot_mark(*id, version.incarnation())] = version.version();
   }
   return known;
 }
@@ -43,15 +38,14 @@ Table::~Table() {
 
 PeerRef Table::owner_of(const pb::Update& update) {
   const pb::Owner& owner = update.owner();
-  if (owner.id().size() != Id::byte_count || !is_valid_name(owner.name()) ||
-      owner.addresses_size() > owner_addresses_max)
+  const std::optional<Id> id = durable::id_in(owner.id());
+  if (!id || !is_valid_name(owner.name()) || owner.addresses_size() > owner_addresses_max)
     return {};
-  PeerDescriptor peer{id_from(owner.id()),
-                      owner.incarnation(),
-                      owner.name(),
-                      {},
-                      static_cast<std::uint8_t>(owner.roles()),
-                      owner.zone()};
+  PeerDescriptor peer{.id = *id,
+                      .incarnation = owner.incarnation(),
+                      .name = owner.name(),
+                      .roles = static_cast<std::uint8_t>(owner.roles()),
+                      .zone = owner.zone()};
   for (const pb::Address& address : owner.addresses())
     peer.addresses.push_back({address.host(), static_cast<std::uint16_t>(address.port())});
   return peers_.intern(std::move(peer));
@@ -429,7 +423,7 @@ void Table::add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const
   constexpr int versions_max = 6000;
   if (fetch.known_size() == versions_max) return;
   pb::Version& known = *fetch.add_known();
-  known.set_id(id_text(peers_[ref].id));
+  known.set_id(durable::id_field(peers_[ref].id));
   known.set_incarnation(peers_[ref].incarnation);
   known.set_version(owner.version);
 }

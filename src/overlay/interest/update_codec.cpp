@@ -2,12 +2,9 @@
 
 #include <algorithm>
 
-namespace canopy::interest {
+#include "overlay/wire/durable_messages.hpp"
 
-std::string id_text(const Id& id) {
-  const Id::Bytes bytes = id.to_bytes();
-  return {bytes.begin(), bytes.end()};
-}
+namespace canopy::interest {
 
 std::uint32_t age_ms(MonoTime since, MonoTime now) {
   const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
@@ -15,7 +12,7 @@ std::uint32_t age_ms(MonoTime since, MonoTime now) {
 }
 
 void write_owner(const PeerDescriptor& peer, pb::Owner& to) {
-  to.set_id(id_text(peer.id));
+  to.set_id(durable::id_field(peer.id));
   to.set_incarnation(peer.incarnation);
   to.set_name(peer.name);
   to.set_roles(peer.roles);

@@ -8,7 +8,6 @@ namespace canopy::interest {
 
 // Returns at least 1, because an age of 0 marks an entry as a change that has just been made.
 std::uint32_t age_ms(MonoTime since, MonoTime now);
-std::string id_text(const Id& id);
 
 void write_owner(const PeerDescriptor& peer, pb::Owner& to);
 // Neither this function nor read_filter() converts Filter::owner and Filter::since.

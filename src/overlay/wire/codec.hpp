@@ -32,7 +32,6 @@ inline constexpr std::size_t member_names = 64;   // in one list of MemberChange
 inline constexpr std::size_t states = 1024;  // in RootStates; max_header may be reached earlier
 inline constexpr std::size_t addresses = 8;  // of a peer
 inline constexpr std::size_t name = 255;     // bytes of a name, zone or host
-inline constexpr std::size_t key = 255;      // bytes of Multicast::key
 }  // namespace limit
 
 // Fails with errc::too_large if the message passes a limit above, max_header or

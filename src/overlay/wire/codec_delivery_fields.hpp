@@ -28,7 +28,7 @@ FIELDS_OF(Publish) {
   SCALARS(ack, after);
   count_field(codec, value, proto);
   codec.expect_batch(value.count, value.id.sequence);
-  SCALARS(waits_for_credit, within_ms);
+  SCALARS(within_ms);
   OPTIONAL(proof);
   SCALARS(reply_within_ms, in_filters, in_routes);
   SCALARS(holder, omitted);
@@ -54,10 +54,9 @@ FIELDS_OF(PublishAck) {
 FIELDS_OF(Multicast) {
   codec.aliased_group(value.group, proto);
   PART(id);
-  SCALARS(epoch, sequence, stripe);
+  SCALARS(epoch, sequence);
   count_field(codec, value, proto);
-  SCALARS(after_congestion, key, in_filters, in_routes);
-  codec.limit_size(value.key.size(), limit::key, "key");
+  SCALARS(after_congestion, in_filters, in_routes);
   SCALAR_AS(ack_within_ms, tracking.within_ms);
   OPTIONAL_AS(round, tracking.round);
   SCALARS(reign);

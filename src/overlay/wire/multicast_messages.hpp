@@ -33,14 +33,13 @@ struct Publish {
   std::uint32_t within_ms = 0;  // ack members: so long the publisher waits
   ProofRef proof = {};
   std::uint32_t reply_within_ms = 0;  // so long it waits for replies; 0: it wants none
-  std::uint32_t count = 1;  // messages in `body`; the other fields describe the last (batch.hpp)
-  bool waits_for_credit = false;  // the publisher understands PublishHeld
-  Position stored = {};           // in a durable group's log
-  bool in_filters = false;        // pattern subscribers get it from their filters' trees
-  std::uint64_t holder = 0;       // boot_mark() of a gateway that has kept the body
-  std::uint32_t omitted = 0;      // only to the holder: replaces `count` and `body`
-  PeerRef root = {};              // with `omitted`: where the holder sends it
-  bool in_routes = false;         // subscribers with routes get it from the publisher
+  std::uint32_t count = 1;    // messages in `body`; the other fields describe the last (batch.hpp)
+  Position stored = {};       // in a durable group's log
+  bool in_filters = false;    // pattern subscribers get it from their filters' trees
+  std::uint64_t holder = 0;   // boot_mark() of a gateway that has kept the body
+  std::uint32_t omitted = 0;  // only to the holder: replaces `count` and `body`
+  PeerRef root = {};          // with `omitted`: where the holder sends it
+  bool in_routes = false;     // subscribers with routes get it from the publisher
   Chain chain = {};
   Position acked = {};  // ordered: of the publisher's latest acknowledged message
 };
@@ -101,8 +100,6 @@ struct Multicast {
   MessageId id = {};
   std::uint64_t epoch = 0;
   std::uint64_t sequence = 0;
-  std::uint8_t stripe = 0;
-  Buffer key = {};
   Buffer body = {};
   Tracking tracking = {};
   // Best-effort: the epoch of its root, of which the later one is larger. Tells

@@ -77,9 +77,8 @@ class Events : public NameMemory {
   virtual void surveyed(const Id& /*group*/, const recovery::SurveyReply& /*reply*/) {}
   virtual void fetched(const Id& /*group*/, const recovery::Page& /*page*/, MonoTime /*made_at*/) {}
 
-  // Asked before each batch leaves this node, and at a root on behalf of publishers of the first
-  // release. After `false`, the group's publishes wait for Scribe::resume_publishing(). Must not
-  // call Scribe.
+  // Asked before each batch leaves this node, and at a root after became_joinable(). After `false`,
+  // the group's publishes wait for Scribe::resume_publishing(). Must not call Scribe.
   virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
     return true;
   }

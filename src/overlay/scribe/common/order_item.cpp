@@ -65,7 +65,7 @@ std::optional<Missed> missed_by(const OrderItem& item, const wire::Position& las
 
 std::size_t bytes_of(const OrderItem& item) noexcept {
   const auto* multicast = get_if<wire::Multicast>(&item);
-  return sizeof(OrderItem) + (multicast ? multicast->body.size() + multicast->key.size() : 0);
+  return sizeof(OrderItem) + (multicast ? multicast->body.size() : 0);
 }
 
 void age(OrderItem& item, Duration by) noexcept {

@@ -45,10 +45,8 @@ bool Admission::hold(const wire::Publish& publish, MonoTime now) {
   if (!repeated && (full || would_overtake(publish))) {
     if (known) groups_.at(publish.group).sources.at(publish.origin).overflow = true;
     if (full) refused_at_ = now;
-    if (publish.waits_for_credit) {
-      std::set<wire::MessageId>& refused = get_or_make(refused_);
-      if (refused.size() < refusals_max) refused.insert(publish.id);
-    }
+    std::set<wire::MessageId>& refused = get_or_make(refused_);
+    if (refused.size() < refusals_max) refused.insert(publish.id);
     return false;
   }
   if (refused_) refused_->erase(publish.id);
@@ -116,28 +114,11 @@ std::vector<wire::Publish> Admission::take_all(const Id& group, PeerRef publishe
   return all;
 }
 
-std::vector<wire::Publish> Admission::take_impatient(MonoTime held_by, MonoTime now) {
-  std::vector<std::pair<Id, PeerRef>> overdue;
-  for (const auto& [group, turns] : groups_) {
-    for (const auto& [publisher, source] : turns.sources) {
-      for (const auto& [sequence, held] : source.held) {
-        if (held.publish.waits_for_credit || held.since > held_by) break;
-        overdue.emplace_back(group, publisher);
-      }
-    }
-  }
-  std::vector<wire::Publish> all;
-  all.reserve(overdue.size());
-  for (const auto& [group, publisher] : overdue) all.push_back(take(group, publisher, now));
-  return all;
-}
-
 std::vector<Admission::Notice> Admission::notices(MonoTime now) {
   std::vector<Notice> all;
   for (auto& [group, turns] : groups_) {
     for (auto& [publisher, source] : turns.sources) {
-      const auto& [first, held] = *source.held.begin();
-      if (!held.publish.waits_for_credit) continue;
+      const std::uint64_t first = source.held.begin()->first;
       source.notified = now;
       all.push_back({publisher, {group, first, source.overflow}});
     }

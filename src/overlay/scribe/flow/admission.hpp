@@ -45,9 +45,6 @@ class Admission {
   // Takes everything that one publisher has waiting, in its order.
   std::vector<wire::Publish> take_all(const Id& group, PeerRef publisher, MonoTime now);
 
-  // Takes the publishes that have been held since `held_by` or longer, and whose publishers do not
-  // understand notices, so that they would time out.
-  std::vector<wire::Publish> take_impatient(MonoTime held_by, MonoTime now);
   // Returns a notice for each publisher that waits in a group. It restarts the publisher's
   // timeouts.
   std::vector<Notice> notices(MonoTime now);

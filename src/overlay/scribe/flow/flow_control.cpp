@@ -197,7 +197,7 @@ bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publis
 
 // --- Marks ---
 
-// Numbers the mark, and sends it to the children that support flow control.
+// Numbers the mark, and sends it to the children.
 void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mark mark) {
   if (stream.marks.size() == marks_max) return_marks(id, stream, 1);
   const MonoTime now = core_.now();
@@ -366,7 +366,7 @@ bool FlowControl::is_dropping(const Id& id, PeerRef child) const {
   return credit && credit->dropped;
 }
 
-// Even a paced child has a limit, because a root without flow control asks for no credit.
+// Even a paced child has a limit, because not every multicast waits for credit.
 bool FlowControl::is_congested(PeerRef child, bool paced) const {
   const Config& config = core_.config;
   return core_.pastry.backlog(child) >

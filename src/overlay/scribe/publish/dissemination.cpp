@@ -82,12 +82,12 @@ bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) 
          !(group.order && group.order->is_catching_up()) && !roots_.awaits_orphans(publish.group) &&
          !roots_.delays_publishes(publish.group) && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
-         host_is_ready(publish, group.unannounced) && table_.plans->admits(group, publish);
+         host_is_ready(group, publish) && table_.plans->admits(group, publish);
 }
 
-// Current publishers have asked their own host, but perhaps before the group could be joined.
-bool Dissemination::host_is_ready(const wire::Publish& publish, bool unannounced) const {
-  return (publish.waits_for_credit && !unannounced) || core_.departing ||
+// The publisher has asked its own host, but perhaps before the group could be joined.
+bool Dissemination::host_is_ready(const Group& group, const wire::Publish& publish) const {
+  return !group.unannounced || core_.departing ||
          core_.events.ready_to_publish(publish.group, publish.name);
 }
 
@@ -97,7 +97,7 @@ void Dissemination::hold(const wire::Publish& publish) {
     core_.counters.publishes_held += publish.count;
     if (notify_at_ != never) return;
     notify_at_ = core_.start_timer(now + core_.config.request_retry_interval / 4);
-  } else if (publish.waits_for_credit && publish.ack != wire::AckMode::none) {
+  } else if (publish.ack != wire::AckMode::none) {
     ++core_.counters.publishes_shed;
     notify({publish.origin, {publish.group, publish.id.sequence, true}});
   } else {
@@ -123,9 +123,7 @@ bool Dissemination::admit() {
   for (const Id& id : groups) {
     while (admission_.holds(id)) {
       const Group* group = table_.find(id);
-      const wire::Publish& next = admission_.peek(id);
-      if (!(group && group->serves_as_root() ? can_admit(*group, next) : host_is_ready(next)))
-        break;
+      if (group && group->serves_as_root() && !can_admit(*group, admission_.peek(id))) break;
       serve_held(admission_.take(id, core_.now()));
       any = true;
     }
@@ -158,9 +156,6 @@ void Dissemination::notify(const Admission::Notice& notice) {
 void Dissemination::tick() {
   const MonoTime now = core_.now();
   if (now < notify_at_) return;
-  for (const wire::Publish& publish :
-       admission_.take_impatient(now - core_.config.request_timeout / 2, now))
-    serve_held(publish);
   for (const Admission::Notice& notice : admission_.notices(now)) {
     // A handover that hangs is a failure, so publishers may time out.
     const Group* group = table_.find(notice.message.group);
@@ -334,8 +329,6 @@ void Dissemination::report(const TrackedRound& round) {
 }
 
 void Dissemination::refuse_unknown(const wire::Publish& publish) {
-  // The group may have a member by the time the host is ready.
-  if (!host_is_ready(publish) && admission_.hold(publish, core_.now())) return;
   ++core_.counters.publishes_unknown_group;
   acknowledge(publish, errc::no_such_group, Way::routed);
 }

@@ -66,7 +66,7 @@ class Dissemination {
   bool may_publish(const wire::Publish& publish, Way way);
   void serve_allowed(const wire::Publish& publish, Way way);
   bool can_admit(const Group& group, const wire::Publish& publish) const;
-  bool host_is_ready(const wire::Publish& publish, bool unannounced = false) const;
+  bool host_is_ready(const Group& group, const wire::Publish& publish) const;
   void hold(const wire::Publish& publish);
   void serve_held(const wire::Publish& publish);
   void notify(const Admission::Notice& notice);

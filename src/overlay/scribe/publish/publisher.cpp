@@ -86,7 +86,6 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
                      .body = std::move(body),
                      .proof = core_.access.prove(group, wire::Right::publish, terms.key),
                      .count = terms.count,
-                     .waits_for_credit = true,
                      .in_filters = terms.in_filters,
                      .in_routes = terms.in_routes};
   publish.done = std::move(done);

@@ -63,8 +63,7 @@ PendingPublish Resends::make_blank(const Id& group, const PublishCompletion& don
   blank.message = {.group = group,
                    .name = acked_.find(group)->name,
                    .ack = wire::AckMode::root,
-                   .proof = stream.proof,
-                   .waits_for_credit = true};
+                   .proof = stream.proof};
   blank.message.chain.stream = stream.number;
   blank.done = [done, unfinished = unfinished_](const PublishOutcome& outcome) {
     if (done) done(outcome);

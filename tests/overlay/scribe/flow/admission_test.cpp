@@ -5,12 +5,10 @@
 namespace canopy::scribe {
 namespace {
 
-// Publisher 0 stands for one that does not understand PublishHeld.
 wire::Publish held_publish(std::uint32_t publisher, std::uint64_t sequence, std::size_t bytes) {
   return {.id = {{}, 1, sequence},
           .origin = PeerRef(publisher),
-          .body = Buffer::copy_of(std::string(bytes, 'x')),
-          .waits_for_credit = publisher != 0};
+          .body = Buffer::copy_of(std::string(bytes, 'x'))};
 }
 
 TEST(Admission, PublishersShareByBytesAndKeepTheirOrder) {
@@ -44,20 +42,16 @@ TEST(Admission, ReleasesEverythingOfOnePublisherInOrder) {
   }
 }
 
-TEST(Admission, ReportsOverflowAndReleasesOlderPublishersInTime) {
+TEST(Admission, ReportsOverflow) {
   Config config;
-  config.held_bytes_max = 25'000;
+  config.held_bytes_max = 15'000;
   Admission admission(config);
-  EXPECT_TRUE(admission.hold(held_publish(0, 1, 10'000), {}));
   EXPECT_TRUE(admission.hold(held_publish(1, 7, 10'000), {}));
   EXPECT_FALSE(admission.hold(held_publish(1, 8, 10'000), {}));
   const auto notices = admission.notices({});
   ASSERT_EQ(notices.size(), 1U);
   EXPECT_EQ(notices[0].message.first, 7U);
   EXPECT_TRUE(notices[0].message.overflow);
-  const auto released = admission.take_impatient({}, {});
-  ASSERT_EQ(released.size(), 1U);
-  EXPECT_EQ(released[0].origin, PeerRef(0));
 }
 
 }  // namespace
