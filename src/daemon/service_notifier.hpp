@@ -14,8 +14,6 @@ class ServiceNotifier {
  public:
   explicit ServiceNotifier(boost::asio::io_context& io);
 
-  bool enabled() const noexcept { return !socket_.empty(); }
-
   // Reports readiness after 30 s at the latest, so that the service manager does not kill a daemon
   // that serves queues while it waits for its peers.
   void joining();

@@ -15,6 +15,7 @@
 #include "gateway/storage_settings.hpp"
 #include "gateway/topic_settings.hpp"
 #include "io/json_attribute.hpp"
+#include "storage/queue/api/arn.hpp"
 #include "storage/queue/validation/attributes.hpp"
 #include "storage/queue/validation/message_checks.hpp"
 
@@ -24,7 +25,7 @@ namespace {
 using namespace std::chrono_literals;
 
 std::optional<std::string> check_account(const std::string& text) {
-  if (gateway::is_account(text)) return std::nullopt;
+  if (queue::is_account_id(text)) return std::nullopt;
   return "give twelve digits";
 }
 

@@ -13,6 +13,7 @@
 #include "io/entropy.hpp"
 #include "io/log.hpp"
 #include "storage/dispatch/request.hpp"
+#include "storage/queue/api/arn.hpp"
 #include "storage/store/checkpoint.hpp"
 
 namespace canopy::clients {
@@ -105,7 +106,7 @@ Queues::CallId GatewayQueues::call(const Call& call, Answered done) {
     report_failure(gateway::invalid_parameter(value, name, rule), done);
     return CallId();
   };
-  if (!call.account.empty() && !gateway::is_account(call.account))
+  if (!call.account.empty() && !queue::is_account_id(call.account))
     return refuse(call.account, "account", "Must be twelve digits.");
   if (!is_region(call.region)) return refuse(call.region, "region", "Must be a short name.");
   if (constexpr std::string_view storage = "Storage."; call.action.starts_with(storage)) {

@@ -17,8 +17,6 @@ class UnconfirmedWork {
   using Delivery = detail::SubscriptionReader::Delivery;
 
   std::uint64_t messages() const noexcept { return sent_ - confirmed_ + overtaken_.size(); }
-  // About as many as the client needs to hold them.
-  std::size_t bytes() const noexcept { return bytes_; }
 
   // A client that has finished all its jobs gets 64 MiB more, because the results that hold up its
   // confirmations may be further jobs for itself.
@@ -115,7 +113,7 @@ class UnconfirmedWork {
   std::uint64_t sent_ = 0;
   std::uint64_t confirmed_ = 0;
   std::uint64_t finished_ = 0;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // about as many as the client needs to hold the messages
 };
 
 }  // namespace canopy::clients

@@ -10,6 +10,7 @@
 #include "base/text/excerpt.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "io/http/http_text.hpp"
+#include "storage/queue/api/arn.hpp"
 
 namespace canopy::gateway {
 
@@ -99,7 +100,7 @@ boost::system::result<Identity, Failure> Authenticator::identify(const Request& 
 Identity Authenticator::unverified(const Request& request, std::string_view key_id,
                                    std::string_view region) const {
   if (region.empty()) region = region_of_host(request.field("host"));
-  const std::string account(is_account(key_id) ? key_id : rules_.default_account);
+  const std::string account(queue::is_account_id(key_id) ? key_id : rules_.default_account);
   return {{account, account}, std::string(region.empty() ? rules_.default_region : region)};
 }
 

@@ -16,6 +16,7 @@
 #include "gateway/aws/queue_url.hpp"
 #include "io/log.hpp"
 #include "io/piped_file.hpp"
+#include "storage/queue/api/arn.hpp"
 
 namespace canopy::gateway {
 
@@ -71,7 +72,7 @@ bool apply_setting(Profile& profile, const ProfileSetting& setting) {
     profile.credential.user = value;
     return value == bare && value.find_first_of("\"'") != 0;
   }
-  if (!is_account(bare)) refuse(setting.line, "an account is twelve digits");
+  if (!queue::is_account_id(bare)) refuse(setting.line, "an account is twelve digits");
   profile.credential.account = bare;
   return true;
 }
@@ -171,7 +172,7 @@ Credentials Credentials::from_environment(std::string_view default_account) {
   if (has_stray_characters(key_id + secret))
     log::warn("quotes and spaces count as part of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   const std::string account = environment_value("AWS_ACCOUNT_ID");
-  if (!account.empty() && !is_account(account))
+  if (!account.empty() && !queue::is_account_id(account))
     throw std::runtime_error("AWS_ACCOUNT_ID: an account is twelve digits");
   credentials.add(key_id, {secret, account.empty() ? std::string(default_account) : account, {}});
   return credentials;

@@ -68,8 +68,6 @@ std::string_view region_of_host(std::string_view host) {
   return host.starts_with("queue.amazonaws.com") ? "us-east-1" : std::string_view();
 }
 
-bool is_account(std::string_view text) noexcept { return queue::is_account_id(text); }
-
 bool is_url_without_path(std::string_view url) {
   const UrlParts parts = split_url(url);
   return !parts.authority.empty() && parts.path.empty();
@@ -89,14 +87,15 @@ std::optional<queue::QueueName> parse_queue_url(std::string_view url, const Plac
   const std::string_view path = without_trailing_slashes(without_prefix(parts.path, prefix));
   if (!path.starts_with('/')) return std::nullopt;
   const auto [steps, count] = split<5>(path.substr(1), '/');
-  if (count == 4 && steps[0] == "queue" && is_account(steps[2]))
+  if (count == 4 && steps[0] == "queue" && queue::is_account_id(steps[2]))
     return queue_in_region(steps[1], steps[2], steps[3]);
   if (count != 2) return std::nullopt;
   if (is_regional_account(steps[0])) {
     const std::size_t separator = steps[0].find('_');
     return queue_in_region(steps[0].substr(separator + 1), steps[0].substr(0, separator), steps[1]);
   }
-  if (is_account(steps[0])) return named(region_of_host(parts.authority), steps[0], steps[1]);
+  if (queue::is_account_id(steps[0]))
+    return named(region_of_host(parts.authority), steps[0], steps[1]);
   if (steps[0] == "queue") return named(region_of_host(parts.authority), place.account, steps[1]);
   return std::nullopt;
 }

@@ -40,7 +40,4 @@ bool is_url_without_path(std::string_view url);
 // The region that a host says, as of sqs.REGION.amazonaws.com.
 std::string_view region_of_host(std::string_view host);
 
-// Twelve digits.
-bool is_account(std::string_view text) noexcept;
-
 }  // namespace canopy::gateway

@@ -4,14 +4,9 @@ namespace canopy::routing {
 
 namespace {
 
-template <class... T>
-bool is_any_of(const op::Any& what) {
-  return (holds_alternative<T>(what) || ...);
-}
-
 RequestPtr operation_request(const QueueName& queue, const op::Any& kind, queue::Action call) {
   const bool once =
-      is_any_of<op::BeginCopy, op::ReadCopy, op::Freeze, op::Commit, op::BeginArrival, op::Copy>(
+      holds_any<op::BeginCopy, op::ReadCopy, op::Freeze, op::Commit, op::BeginArrival, op::Copy>(
           kind);
   return std::make_shared<Request>(
       Request{queue::Caller::local_root(queue.account), std::move(call), nullptr, !once});

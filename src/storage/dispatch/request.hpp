@@ -55,6 +55,12 @@ QueueName* queue_of(queue::Action& action);
 // The hidden queue of a durable group, whose name is the group's id.
 inline bool is_durable_log(const QueueName& name) { return name.region == "durable/groups"; }
 
+// Whether an action or an operation is of one of these types.
+template <class... T>
+bool holds_any(const auto& value) {
+  return (holds_alternative<T>(value) || ...);
+}
+
 bool failed_with(const Outcome& outcome, ErrorCode code);
 std::string to_string(const PartitionId& partition);
 

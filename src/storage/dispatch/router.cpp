@@ -12,11 +12,6 @@ namespace canopy::routing {
 
 namespace {
 
-template <class... T>
-bool holds_any(const queue::Action& action) {
-  return (holds_alternative<T>(action) || ...);
-}
-
 // Empty if the action names no queue, or names it wrongly.
 QueueName subject_of(const queue::Action& action) {
   if (const QueueName* name = queue_of(action)) return *name;

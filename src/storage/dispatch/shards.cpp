@@ -9,11 +9,6 @@ namespace canopy::routing {
 
 namespace {
 
-template <class... T>
-bool is_action(const Request& request) {
-  return (holds_alternative<T>(request.action) || ...);
-}
-
 // The highest shard that the action's receipt handles name.
 std::uint64_t highest_shard(const queue::Action& action) {
   return visit(
@@ -169,11 +164,11 @@ struct Shards::Spreader {
 
 void Shards::send(const RequestPtr& request, Reply reply) {
   const QueueName& name = *queue_of(request->action);
-  if (is_action<queue::SetQueueAttributes, queue::TagQueue, queue::UntagQueue, queue::AddPermission,
-                queue::RemovePermission>(*request))
+  if (holds_any<queue::SetQueueAttributes, queue::TagQueue, queue::UntagQueue, queue::AddPermission,
+                queue::RemovePermission>(request->action))
     return locator_.send(name, request, after_mirroring(name, std::move(reply)));
   const bool needs_all_shards =
-      is_action<queue::DeleteQueue, queue::PurgeQueue, queue::GetQueueAttributes>(*request);
+      holds_any<queue::DeleteQueue, queue::PurgeQueue, queue::GetQueueAttributes>(request->action);
   ShardLayout* layout = needs_all_shards ? nullptr : layouts_.find(name);
   if (layout != nullptr && highest_shard(request->action) < layout->read) {
     if (layout->read == 1) return locator_.send(name, request, std::move(reply));

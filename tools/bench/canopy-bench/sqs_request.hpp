@@ -21,7 +21,6 @@ class SqsRequest {
   void set_body(std::string_view body);
   // Where it can be changed without getting longer or shorter.
   char* body() noexcept { return bytes_.data() + body_at_; }
-  std::size_t body_size() const noexcept { return bytes_.size() - body_at_; }
 
   // Signed as of the signer's time.
   std::string_view bytes();

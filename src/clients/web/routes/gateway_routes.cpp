@@ -155,7 +155,7 @@ void post_gateway_action(Exchange& exchange) {
         fmt::format("the action must be one of: {}", fmt::join(console_actions, ", ")));
   const auto account = exchange.query.text("account");
   const auto region = exchange.query.text("region");
-  if (account && !gateway::is_account(*account))
+  if (account && !queue::is_account_id(*account))
     exchange.query.refuse("account", "must be twelve digits");
   if (region && (!is_valid_name(*region) || queue::is_hidden_region(*region)))
     exchange.query.refuse("region", "must be a name such as us-east-1");
