@@ -29,7 +29,8 @@ Queues* gateway_for(const VerbCall& call) {
     call.done(failure(errc::shutting_down));
   else
     call.done(failure(404, "no_gateway",
-                      "this daemon has no queues or bridges: start canopyd with --gateway"));
+                      "this daemon has no queues or bridges: start canopyd with --gateway "
+                      "127.0.0.1:9324, and with --data DIR to keep them"));
   return nullptr;
 }
 
