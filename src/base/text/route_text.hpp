@@ -24,8 +24,7 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
               "none, because the subscribers use positions and there is no sole publisher"};
     case RouteState::created: return {"created", "none, because the group was created"};
     case RouteState::disabled:
-      return {"disabled",
-              "none, because a peer limits publish rates or who may create groups"};
+      return {"disabled", "none, because a peer limits publish rates or who may create groups"};
     case RouteState::too_many_members:
       return {"too_many_members", "none, because the group has too many members"};
     case RouteState::sole_publisher:

@@ -128,7 +128,9 @@ class Commands(DaemonCase):
         self.output("queue", "send", "crlf", "--lines", data=BOM + b"a\r\n\r\nb\rc \r\n")
         self.assertEqual(self.bodies("crlf"), ["a", "b\rc "])
         self.output("queue", "send", "crlf", "--lines", data="a\n".encode("utf-16"), status=1)
-        self.assertIn("line 1 is not UTF-8", self.complaint)
+        self.assertIn("line 1: the text is UTF-16", self.complaint)
+        self.output("publish", "crlf", "--lines", data="a\n".encode("utf-16"), status=1)
+        self.assertIn("line 1: the text is UTF-16", self.complaint)
 
     def test_a_failed_send_can_be_resumed(self):
         lines = [b"\x1b" if number == 26 else b"%d" % number for number in range(1, 2001)]

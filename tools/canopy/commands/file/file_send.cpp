@@ -60,8 +60,7 @@ void complain_of_receivers(const FileTransfer& transfer, bool awaits_commands) {
     else if (each.command == CommandState::running)
       complain(fmt::format("{} has the files, but its --exec has not ended{}", each.host, where));
     else if (each.command == CommandState::unknown && awaits_commands)
-      complain(
-          fmt::format("{} has the files, but the state of its --exec is unknown", each.host));
+      complain(fmt::format("{} has the files, but the state of its --exec is unknown", each.host));
   }
 }
 
