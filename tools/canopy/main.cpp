@@ -5,6 +5,7 @@
 
 #include "canopy/command.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/process/stop_signals.hpp"
 #include "common/standard_files.hpp"
 
 namespace canopy::tools {
@@ -89,5 +90,7 @@ int run_program(int argc, const char* const* argv) {
 int main(int argc, char** argv) {
   canopy::tools::keep_standard_files();
   std::signal(SIGPIPE, SIG_IGN);  // told by the write instead
-  return canopy::tools::run_program(argc, argv);
+  const int status = canopy::tools::run_program(argc, argv);
+  canopy::tools::raise_fatal_stop_signal();
+  return status;
 }

@@ -30,8 +30,8 @@ constexpr const char* rights_expected =
 const char* unknown_right_problem(std::string_view name) {
   const std::string lower_case = queue::lowered(name);
   if (lower_case == "subscribe")
-    return "there is no right 'subscribe': use watch, or work if the client joins queue groups, "
-           "takes anycasts or answers requests";
+    return "there is no right 'subscribe': use watch, or work if the client uses consumers or "
+           "queue groups, takes anycasts or answers requests";
   if (lower_case == "read")
     return "there is no right 'read': use inspect, and add work if the client uses consumers or "
            "queue groups, takes anycasts or answers requests";

@@ -182,6 +182,8 @@ void LifeCycle::patience_over(MonoTime now) {
   if (step_without_seeds(facts_) != FoundingStep::resume) return;
   // When many nodes start together, the seeds answer late. A second ring would add to their load.
   if (!awaited_seeds_.empty() && now < seeds_awaited_until_) return;
+  // The ring may be running in another protocol version, and a second one would split the cluster.
+  if (contacts_.empty() && seeds_.any_has_other_version()) return;
   const bool must_wait = std::ranges::any_of(contacts_, [&](const Contact& contact) {
     const Duration delay = host_.join_delay(contact.peer);
     return !host_.smaller_id_than(contact.peer) ||

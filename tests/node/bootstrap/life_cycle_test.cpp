@@ -229,6 +229,17 @@ TEST(LifeCycle, AMajorityOfSeedsFoundsNoClusterWhileOneHasAnotherVersion) {
   EXPECT_TRUE(node.founded);
 }
 
+TEST(LifeCycle, AMemberDoesNotResumeAloneWhileAKnownPeerHasAnotherVersion) {
+  ScriptedMember node({.name = "n", .has_cluster = true});
+  node.life.remember({"a", "b"});
+  node.hosts = {{"a", ScriptedMember::other_version()}};
+  node.run(60s);
+  EXPECT_FALSE(node.is_ready());
+  node.hosts["a"] = {};
+  node.run(60s);
+  EXPECT_TRUE(node.is_ready());
+}
+
 TEST(LifeCycle, IsNotReadyWhileItIsAloneAndRefused) {
   ScriptedMember node({.name = "n", .seeds = {"a", "b", "n"}, .has_cluster = true});
   node.hosts = {{"a", ScriptedMember::wrong_ca()}, {"n", ScriptedMember::self()}};

@@ -18,6 +18,15 @@ namespace canopy::tools {
 // Nobody reads standard output any more: the program ends quietly.
 class OutputClosed {};
 
+// Runs work whose output is only a report, so that a reader's leaving cuts the work short.
+auto failing_on_closed_output(const auto& work) {
+  try {
+    return work();
+  } catch (const OutputClosed&) {
+    throw Failure("standard output was closed");
+  }
+}
+
 // Throws OutputClosed, or Failure when it cannot be written (disk full) or a stop is overdue.
 void print(std::string_view text);
 void print_line(std::string_view line);

@@ -16,12 +16,15 @@ constexpr suseconds_t interrupt_interval_us = 100'000;
 std::atomic<int> stop_wake_descriptor = -1;
 std::atomic<std::chrono::milliseconds> stop_extra_time{};
 std::atomic<pid_t> stop_process_group = 0;
+std::atomic<bool> stop_is_fatal = false;
+std::atomic<int> stop_signal_number = 0;
 std::atomic<std::chrono::steady_clock::time_point> stop_requested_at{};
 static_assert(decltype(stop_requested_at)::is_always_lock_free);
 
-void on_stop_signal(int /*signal*/) {
+void on_stop_signal(int signal) {
   if (stop_requested()) return;
   const int saved = errno;
+  stop_signal_number = signal;
   stop_requested_at = std::chrono::steady_clock::now();
   const auto first = std::chrono::ceil<std::chrono::seconds>(stop_grace + stop_extra_time.load());
   const itimerval interrupts{{0, interrupt_interval_us}, {first.count(), 0}};
@@ -49,6 +52,7 @@ void set_signal_handler(int signal, void (*handler)(int), int flags) {
 StopSignals::StopSignals(boost::asio::io_context& io, StopOptions options)
     : wake_(io, ::eventfd(0, EFD_CLOEXEC)) {
   stop_extra_time = options.extra_time;
+  stop_is_fatal = options.is_fatal;
   stop_wake_descriptor = wake_.native_handle();
   wake_.async_wait(boost::asio::posix::stream_descriptor::wait_read,
                    [](boost::system::error_code) {});
@@ -68,6 +72,12 @@ StopSignals::~StopSignals() {
 }
 
 void kill_at_forced_exit(pid_t process_group) noexcept { stop_process_group = process_group; }
+
+void raise_fatal_stop_signal() noexcept {
+  if (!stop_is_fatal || !stop_requested()) return;
+  set_signal_handler(stop_signal_number, SIG_DFL, 0);
+  ::kill(::getpid(), stop_signal_number);
+}
 
 bool stop_requested() noexcept {
   return stop_requested_at.load() != std::chrono::steady_clock::time_point();

@@ -22,6 +22,8 @@ struct StopOptions {
   bool on_hangup = false;
   // Postpones the interruptions and the exit.
   std::chrono::milliseconds extra_time = {};
+  // The command only reports how far it has got, and then dies of the signal.
+  bool is_fatal = false;
 };
 
 // Catches the signals while it exists, and wakes the event loop at the first one.
@@ -39,6 +41,9 @@ class StopSignals {
 
 // The exit at `stop_time_max` kills this process group first. 0 means none.
 void kill_at_forced_exit(pid_t process_group) noexcept;
+
+// Ends the program if a signal has come under StopOptions::is_fatal.
+void raise_fatal_stop_signal() noexcept;
 
 bool stop_requested() noexcept;
 // Whether the first signal came at least this long ago.

@@ -146,7 +146,7 @@ class FileReceiving {
 };
 
 int run_file_receive(Context& context, const FileReceiveCommand& given) {
-  return FileReceiving(context, given).run();
+  return failing_on_closed_output([&] { return FileReceiving(context, given).run(); });
 }
 
 void declare_file_receive(Command& command) {

@@ -95,6 +95,7 @@ void leave_work(JoinSession& join, JoinDelivery& delivery) {
 
 void close_join(JoinSession& join, JoinDelivery& delivery) {
   join.state.stop(JoinStop::closing);
+  const std::uint64_t output_end = join.lines.appended();
   if (join.command.consumer.empty() || join.command.exec) {
     try {
       if (!join.state.has(JoinStop::output_closed) && !join.lines.drain() && !join.shares()) {
@@ -113,6 +114,8 @@ void close_join(JoinSession& join, JoinDelivery& delivery) {
     await_reader(join);
     join.lines.truncate(join.lines.written());  // the reader may have gone
   }
+  if (join.lines.written() < output_end && !join.state.has(JoinStop::output_closed))
+    join.state.on_output_cut();
   try {
     for (Membership& member : join.members)
       if (member.consumer && !join.state.is(member.index, GroupState::failed))

@@ -29,8 +29,10 @@ void JoinDelivery::take_turn() {
   join_.ready.pop_front();
   member.is_ready = false;
   if (!state_.is_active(member.index)) return;
+  const std::size_t jobs_before = join_.jobs.count();
   const bool has_more = join_.is_worker() ? take_singly(member) : take_run(member);
   if (has_more) join_.make_ready(member);
+  if (!exec_ && join_.jobs.count() != jobs_before) finish_jobs_when_read();
 }
 
 // The fast path, which builds no Message for each line. Returns whether there may be more.
@@ -186,9 +188,17 @@ void JoinDelivery::print_single(Membership& member, Message& message) {
   if (member.named) join_.printer.set_matched_name(member, message.group.name);
   print(member, message, message.payload.view());
   join_.lines.commit(wire::flow_bytes(message.payload.size(), 1));
-  if (!join_.shares() && !message.anycast) return;
-  join_.jobs.add(member, std::move(message), join_.lines.appended());
-  join_.lines.watch_closely([this] { join_.jobs.finish_up_to(join_.lines.consumed()); });
+  if (join_.shares() || message.anycast)
+    join_.jobs.add(member, std::move(message), join_.lines.appended());
+}
+
+// A file takes the lines at once, so its jobs are finished while they are still in the cache.
+void JoinDelivery::finish_jobs_when_read() {
+  const auto finish = [this] { join_.jobs.finish_up_to(join_.lines.consumed()); };
+  if (!join_.lines.is_file()) return join_.lines.watch_closely(finish);
+  join_.lines.write_once();
+  join_.lines.count_read();
+  finish();
 }
 
 void JoinDelivery::print(Membership& member, const Message& message, std::string_view payload) {

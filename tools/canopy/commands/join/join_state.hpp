@@ -37,6 +37,8 @@ class JoinState {
   }
   void on_joined(std::size_t group) { joined_[group] = true; }
   void on_message() { ++received_; }
+  // A stop has left some of the received messages out of the output.
+  void on_output_cut() { is_output_cut_ = true; }
   void stop(Stop reason) { stops_.set(static_cast<std::size_t>(reason)); }
 
   bool is(std::size_t group, Group state) const { return groups_[group] == state; }
@@ -61,8 +63,9 @@ class JoinState {
     bool joining = false;
     for (std::size_t group = 0; group < groups_.size(); ++group) joining |= is_joining(group);
     const bool endless = count_ == 0 && !has_end_;
-    if (is_done() || (endless && !joining && std::ranges::count(groups_, Group::failed) == 0))
-      return Result::success;
+    const bool is_whole =
+        std::ranges::count(groups_, Group::failed) == 0 && (endless || !is_output_cut_);
+    if (is_done() || (endless && !joining)) return is_whole ? Result::success : Result::failure;
     if (has(Stop::signal) || !has(Stop::timeout)) return Result::failure;
     if (joining) return Result::not_joined;
     return endless ? Result::failure : Result::unfinished;
@@ -79,6 +82,7 @@ class JoinState {
   std::uint64_t count_;
   bool has_end_;
   std::uint64_t received_ = 0;
+  bool is_output_cut_ = false;
   std::bitset<static_cast<std::size_t>(Stop::closing) + 1> stops_;
 };
 

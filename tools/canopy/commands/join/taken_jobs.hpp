@@ -26,6 +26,7 @@ class TakenJobs {
     jobs_.push_back({&source, ++source.taken, end, std::move(job)});
   }
   bool empty() const noexcept { return jobs_.empty(); }
+  std::size_t count() const noexcept { return jobs_.size(); }
   bool has_line_beyond(std::uint64_t offset) const { return !empty() && jobs_.back().end > offset; }
 
   // Finishes the jobs whose lines end within this offset, and makes room for further ones.

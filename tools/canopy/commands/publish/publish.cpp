@@ -18,6 +18,7 @@
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/line_tally.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/process/stop_signals.hpp"
 #include "common/progress_bar.hpp"
 #include "node/client/message_series.hpp"
 #include "overlay/wire/key_header.hpp"
@@ -114,6 +115,7 @@ class Publishing final : private client::MessageSeries::Events {
   // --- Lines ---
 
   void publish_lines() {
+    const StopSignals signals(client_.io(), {.is_fatal = true});
     client::MessageSeries::Terms terms{publication(), context_.timeout.value_or(30s)};
     if (!command_.allow_empty) terms.subscriber_wait = client_.window();
     terms.is_feed = !context_.timeout && command_.require == 0;
@@ -127,7 +129,7 @@ class Publishing final : private client::MessageSeries::Events {
         send_open_batch();
         ended_ = true;
       });
-      await_lines();
+      failing_on_closed_output([this] { await_lines(); });
     } catch (const Failure& failure) {
       give_up();
       const bool can_repeat = series_->has_stored() && command_.options.id.empty();
@@ -163,6 +165,7 @@ class Publishing final : private client::MessageSeries::Events {
     const auto must_compare = [this] { return series_->is_idle() && resumed_.is_full(); };
     const client::Client& library = client_.library();
     while (!is_done()) {
+      if (stop_requested()) throw Failure("interrupted");
       if (must_compare()) {
         resumed_.compare(context_, group_, command_);
         series_->resume();
@@ -170,7 +173,7 @@ class Publishing final : private client::MessageSeries::Events {
       }
       const bool awaits_answer = library.awaits_publish_answer();
       const auto has_news = [&, before = client_.activity()] {
-        return is_done() || must_compare() || client_.activity() != before ||
+        return is_done() || stop_requested() || must_compare() || client_.activity() != before ||
                library.awaits_publish_answer() != awaits_answer;
       };
       if (!client_.run(has_news, awaits_answer ? answer_deadline() : Client::Deadline()))

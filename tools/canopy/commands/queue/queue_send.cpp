@@ -12,6 +12,7 @@
 #include "canopy/input/input.hpp"
 #include "canopy/output/line_tally.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/process/stop_signals.hpp"
 #include "io/clock.hpp"
 #include "node/client/connection/request_window.hpp"
 
@@ -126,8 +127,9 @@ class SendingLines {
                     : client::RequestWindow(batches_min, batches_max, unanswered_bytes_min)) {}
 
   int run() {
+    const StopSignals signals(queues_.context().client.io(), {.is_fatal = true});
     try {
-      send_all();
+      failing_on_closed_output([this] { send_all(); });
     } catch (const Failure& failure) {
       throw Failure(fmt::format("{}{}: {}", failure.what(), remaining_lines(), tally()), failure);
     }
@@ -141,7 +143,8 @@ class SendingLines {
         queues_.context().client.io(), limit_, [this](std::string_view line) { return take(line); },
         [this] { end(); });
     lines_ = &lines;
-    queues_.context().client.retry(DaemonService::queues, [this] { serve(); });
+    queues_.context().client.retry(
+        DaemonService::queues, [this] { serve(); }, stop_requested);
     if (failure_) throw Failure(*failure_);
   }
 
@@ -284,10 +287,12 @@ class SendingLines {
       return window_.in_flight() == 0 && (failure_ || outage_ || (ended_ && entries_.empty()));
     };
     while (!over()) {
+      if (stop_requested()) throw Failure("interrupted");
       const std::uint64_t before = answers_;
       const bool waiting = window_.in_flight() > 0;
       const auto progress = [&] {
-        return over() || answers_ != before || waiting != (window_.in_flight() > 0);
+        return over() || stop_requested() || answers_ != before ||
+               waiting != (window_.in_flight() > 0);
       };
       const Client::Deadline deadline = waiting ? queues_.context().deadline() : Client::Deadline();
       if (!queues_.context().client.run(progress, deadline)) throw Failure("timed out");

@@ -48,6 +48,26 @@ TEST(JoinState, a_timeout_fails_before_the_count_or_the_end) {
   }
 }
 
+TEST(JoinState, the_count_does_not_hide_a_failed_group) {
+  JoinState state(2, 1, false);
+  state.on_joined(0);
+  state.end(1, Group::failed);
+  state.on_message();
+  EXPECT_EQ(state.result(), Result::failure);
+}
+
+TEST(JoinState, output_that_is_cut_fails_a_count_or_a_replay) {
+  for (JoinState state : {JoinState(1, 1, false), JoinState(1, 0, true)}) {
+    state.on_joined(0);
+    state.on_message();
+    state.end(0, Group::complete);
+    state.stop(Stop::signal);
+    EXPECT_EQ(state.result(), Result::success);
+    state.on_output_cut();
+    EXPECT_EQ(state.result(), Result::failure);
+  }
+}
+
 TEST(JoinState, a_loss_lets_earlier_jobs_finish_and_then_fails) {
   JoinState state(1, 1, false);
   state.stop(Stop::loss);
