@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "base/crypto.hpp"
 #include "base/text.hpp"
+#include "storage/queue/api/md5_batch.hpp"
 #include "storage/queue/format/keys.hpp"
 #include "storage/queue/format/message_record.hpp"
 #include "storage/queue/handlers/answers.hpp"
@@ -104,10 +105,11 @@ std::optional<Error> Sending::check_entry(const Queue& queue, const SendEntry& e
   return error;
 }
 
-void Sending::add(const Queue& queue, SendEntry entry, const Caller& caller, Command& command) {
+void Sending::add(const Queue& queue, SendEntry entry, const Caller& caller, Command& command,
+                  const Md5Digest* body_md5) {
   Sent& sent = command.sent.emplace_back();
   get<command::Send>(command.body)
-      .messages.push_back(make(queue, std::move(entry), caller, command.time, &sent));
+      .messages.push_back(make(queue, std::move(entry), caller, command.time, &sent, body_md5));
 }
 
 void Sending::describe(const SendEntry& entry, const MessageRecord& record, Sent& sent) {
@@ -124,10 +126,10 @@ void Sending::describe(const SendEntry& entry, const MessageRecord& record, Sent
 }
 
 command::NewMessage Sending::make(const Queue& queue, SendEntry entry, const Caller& caller,
-                                  Millis time, Sent* sent) {
+                                  Millis time, Sent* sent, const Md5Digest* body_md5) {
   MessageRecord record;
   record.id = Uuid::from_random_bits(state_.random.next(), state_.random.next());
-  record.body_md5 = state_.md5.of(entry.body.view());
+  record.body_md5 = body_md5 != nullptr ? *body_md5 : state_.md5.of(entry.body.view());
   record.sent = time;
   record.sender = caller.principal;
   // A message of a FIFO queue has no delay of its own, not even that of nothing.
@@ -193,6 +195,10 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
   command.batch = true;
   command.sent.reserve(action.entries.size());
   get<command::Send>(command.body).messages.reserve(action.entries.size());
+  std::vector<std::string_view> bodies;
+  bodies.reserve(action.entries.size());
+  for (const SendEntry& entry : action.entries) bodies.push_back(entry.body.view());
+  const std::vector<Md5Digest> digests = md5_of_each(bodies, state_.md5);
   for (std::size_t i = 0; i < action.entries.size(); ++i) {
     SendEntry& entry = action.entries[i];
     if (auto error = check_entry(**queue, entry, i + 1, sender)) {
@@ -200,7 +206,7 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
       if ((*queue)->fifo() && !from_topic) return Outcome(std::move(*error));
       command.failed.push_back({std::move(entry.id), std::move(*error)});
     } else {
-      add(**queue, std::move(entry), caller, command);
+      add(**queue, std::move(entry), caller, command, &digests[i]);
     }
   }
   if (!command.sent.empty()) return command;

@@ -24,7 +24,7 @@ class Sending {
   // Of an entry that was checked; `sent` gets what is to be answered for it, if
   // anything is.
   command::NewMessage make(const Queue& queue, SendEntry entry, const Caller& caller, Millis time,
-                           Sent* sent);
+                           Sent* sent, const Md5Digest* body_md5 = nullptr);
   // Unless a FIFO queue knows its deduplication id.
   void accept(Queue& queue, const command::NewMessage& message, Millis time, Sent* sent);
 
@@ -33,7 +33,8 @@ class Sending {
   std::optional<Error> check_entry(const Queue& queue, const SendEntry& entry, std::size_t number,
                                    Sender sender) const;
   // Adds the message to the command, and what is to be answered for it.
-  void add(const Queue& queue, SendEntry entry, const Caller& caller, Command& command);
+  void add(const Queue& queue, SendEntry entry, const Caller& caller, Command& command,
+           const Md5Digest* body_md5 = nullptr);
   void describe(const SendEntry& entry, const MessageRecord& record, Sent& sent);
 
   State& state_;
