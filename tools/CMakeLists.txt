@@ -61,3 +61,6 @@ if(PROJECT_IS_TOP_LEVEL)
   canopy_program(bench/delay-router)
   add_subdirectory(bench/fanout EXCLUDE_FROM_ALL)
 endif()
+
+# Symbol lookup is a quarter of the command's start-up, and most lookups end in these libraries.
+target_link_options(canopy PRIVATE $<TARGET_FILE:OpenSSL::Crypto> -lstdc++)

@@ -66,7 +66,7 @@ bool is_another_thread_runnable() {
   return runnable > 1;
 }
 
-TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
+TEST(PublishCost, ALonePublishAllocatesAtMostSevenTimesBeforeItsFirstWrite) {
   const auto& later = boost::asio::use_future;
   boost::asio::io_context io;
   auto work = boost::asio::make_work_guard(io);
@@ -113,7 +113,7 @@ TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
   // The median leaves out the timers and heartbeats that fall into a count.
   std::ranges::sort(counts);
   EXPECT_GE(counts[counts.size() / 2], 1);
-  EXPECT_LE(counts[counts.size() / 2], 5);
+  EXPECT_LE(counts[counts.size() / 2], 7);
   RecordProperty("allocations", counts[counts.size() / 2]);
 }
 

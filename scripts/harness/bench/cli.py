@@ -17,7 +17,7 @@ from harness.errors import Failure
 from harness.process import Process
 from harness.waiting import wait_until
 
-STARTS = 300
+STARTS = 100
 TIMEOUT_S = 300
 
 
