@@ -6,6 +6,7 @@
 #include "canopy/command.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/process/stop_signals.hpp"
+#include "common/large_buffers.hpp"
 #include "common/standard_files.hpp"
 
 namespace canopy::tools {
@@ -89,6 +90,7 @@ int run_program(int argc, const char* const* argv) {
 
 int main(int argc, char** argv) {
   canopy::tools::keep_standard_files();
+  canopy::tools::reuse_large_buffers();
   std::signal(SIGPIPE, SIG_IGN);  // told by the write instead
   const int status = canopy::tools::run_program(argc, argv);
   canopy::tools::raise_fatal_stop_signal();

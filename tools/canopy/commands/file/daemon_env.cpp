@@ -2,7 +2,6 @@
 
 #include "base/text.hpp"
 #include "common/escaped.hpp"
-#include "common/large_buffers.hpp"
 #include "files/catalog.hpp"
 
 namespace canopy::tools {
@@ -28,7 +27,6 @@ DaemonEnv::DaemonEnv(Context& context, const GroupCommand& command)
       signals_(context.client.io()) {
   if (context.timeout) deadline_ = context.deadline();
   context.client.survive_outages();
-  reuse_large_buffers();
 }
 
 files::Problem DaemonEnv::run(files::Job& job, const char* role, const Task& on_tick) {
