@@ -30,9 +30,10 @@ class VersionRefusalTest(unittest.TestCase):
     def check_joining(self, seed_programs, joiner_programs):
         seed = start_peer(self.ring, seed_programs, "seed", []).daemon
         joiner = self.launch(joiner_programs, "joiner", "--join", seed.address)
-        (seed if seed_programs == CURRENT else joiner).wait_for_log(MISMATCH)
-        self.ring.wait_for(joiner.has_announced_its_address, TIMEOUT_S, "the joiner to listen")
-        self.assertNotEqual(joiner.query("status")["state"], "active")
+        self.assertNotEqual(joiner.process.wait(TIMEOUT_S), 0)
+        self.assertRegex(joiner.output(), MISMATCH)
+        if seed_programs == CURRENT:
+            seed.wait_for_log(MISMATCH)
         self.assertEqual(self.ring.peers_seen_by(seed), 1)
 
     def test_a_released_peer_cannot_join_a_current_ring(self):
