@@ -128,7 +128,8 @@ std::size_t content_size(const RootPathUpdate& m) noexcept {
   return number_bytes + size_of(m.root_path);
 }
 std::size_t content_size(const Multicast& m) noexcept {
-  return number_bytes + message_id_bytes + (m.asking.asker ? peer_bytes : 0) + m.body.size();
+  return number_bytes + message_id_bytes + (m.asking.asker ? peer_bytes : 0) + m.body.size() +
+         (m.tracking.within_ms != 0 ? 3 * number_bytes : 0) + (m.stored ? 2 * number_bytes : 0);
 }
 std::size_t content_size(const TreeHeartbeat&) noexcept { return 5 * number_bytes; }
 std::size_t content_size(const GroupSetPage& m) noexcept {
