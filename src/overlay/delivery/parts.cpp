@@ -474,7 +474,7 @@ void Parts::add_counters(const CounterSink& add) const {
   add(rounds_.started(),
       {"pattern.rounds", "Rounds of the interest table that this peer has started."});
   add(rounds_.incomplete(),
-      {"pattern.rounds_incomplete", "Those of them that not every peer confirmed in time."});
+      {"pattern.rounds_incomplete", "Interest rounds that not all peers confirmed in time."});
 }
 
 }  // namespace canopy::delivery
