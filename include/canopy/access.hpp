@@ -53,24 +53,24 @@ struct CreateOptions {
   AccessList access = {};  // manage, if it is nobody: this node
   std::string token = {};  // where roots let not everybody create groups
   // FlowPolicy::drop keeps every subscriber from slowing the group. Otherwise each subscription
-  // chooses. A group that has been created keeps its setting.
+  // chooses.
   FlowPolicy flow = FlowPolicy::automatic;
   Retention retention = {};  // of a new durable group
   // Up to 16 patterns (pattern.hpp). A new durable group also stores each message that is published
   // to a matching name of its creator, unless that name's access list keeps `token` from joining.
+  // A reader of the group gets such a message only if that list admits its own token.
   std::vector<std::string> subjects = {};
+  // If the group exists with other settings, the create fails with errc::conflict. A setting that
+  // has its default accepts any value, unless this list has its name: "access", "flow", "max-age"
+  // or "max-size".
+  std::vector<std::string> own_settings = {};
 };
 
 struct CreateResult {
-  bool existed = false;                     // it was there already, and keeps its own access list
+  bool existed = false;                     // it was there already
   GroupMode mode = GroupMode::best_effort;  // the group's, also when that is the error
   // The limits in force in a durable group. Unset if its gateway did not answer.
   std::optional<Retention> retention = {};
-  // The group existed with a setting other than that of CreateOptions, and has kept it.
-  bool retention_differs = false;
-  bool access_differs = false;
-  bool flow_differs = false;
-  bool subjects_differ = false;
 
   // Compares only `existed` and `mode`.
   friend bool operator==(const CreateResult& a, const CreateResult& b) {

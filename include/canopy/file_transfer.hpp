@@ -126,7 +126,7 @@ struct ReceiveFilesOptions {
   TransferHandler cancel_command = {};
   // Starts only while the peer reaches most of its neighbours, so that a host which is cut off
   // does not take an old transfer for the latest.
-  bool require_majority = false;
+  bool require_majority = false;  // `until_current` implies it
 };
 
 struct ActivateFilesOptions {

@@ -41,18 +41,12 @@ struct Tuning {
   std::optional<bool> path_collapse = {};
 };
 
-enum class TlsMode : std::uint8_t {
-  required,  // every link uses TLS
-  optional,  // also links with peers that lack TLS; only for switching a running cluster
-};
-
-// Mutual TLS 1.3 between peers. The files are in PEM format. TLS is off if none is given.
+// Certificates from your own CA, in place of NodeOptions::secret_file. The files are in PEM format.
 struct TlsOptions {
   std::string ca_file = {};           // the trusted certificate authorities
   std::string certificate_file = {};  // for this node's name, then any intermediates
   std::string key_file = {};
   std::string crl_file = {};  // optional revocation lists
-  TlsMode mode = TlsMode::required;
 };
 
 // Makes a node the client of a daemon instead of a peer. Set either `control` or `servers`.
@@ -168,9 +162,15 @@ struct NodeOptions {
 
   ClientOptions client = {};
 
-  // Up to 64 patterns. A matching name can be used only once it has been created, and not at all
-  // while NodeStatus::rights_may_be_stale. Give all nodes the same.
-  std::vector<std::string> closed_names = {};
+  // A file with the cluster's secret, as `canopy secret` prints it. Peers that have the secret use
+  // mutual TLS 1.3, and admit nobody else. The file may hold up to 8 secrets, one on each line. The
+  // first certifies this node, and all are trusted. The node applies changes within seconds.
+  //
+  // Without a secret or `tls`, the node links only with processes of its own user on this machine,
+  // and `listen` and `join` must be loopback addresses.
+  std::string secret_file = {};
+  // Also admits peers that prove nothing, on any address. Their links are not encrypted.
+  bool allow_any_peer = false;
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

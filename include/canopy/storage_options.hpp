@@ -27,10 +27,11 @@ struct StorageOptions {
   // The gateway owns no partitions.
   bool forward_only = false;
   QueueScope scope = QueueScope::automatic;
-  // Authenticates calls between gateways that have no database.
-  std::string secret_file = {};
   // Accepts a server without synchronous standbys, because its disk is replicated. It needs fsync.
   bool replicated_disk = false;
+  // Declares that the disk or the database is encrypted, which Canopy cannot check. Otherwise a
+  // gateway that checks keys refuses the encryption attributes of queues and topics.
+  bool encrypted = false;
 
   bool is_postgres() const { return url != "embedded"; }
 };

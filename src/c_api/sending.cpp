@@ -21,9 +21,11 @@ CreateOptions create_options_from(Options options) {
   for (const auto& [name, grant] : {std::pair("allow-publish", &access.publish),
                                     {"allow-join", &access.join},
                                     {"allow-manage", &access.manage}})
-    for (const std::string& who : options.all(name))
+    for (const std::string& who : options.all(name)) {
       if (const std::string problem = add_to(*grant, who); !problem.empty())
         Options::refuse(name, problem);
+      chosen.own_settings.emplace_back("access");
+    }
   chosen.token = options.token();
   options.finish();
   return chosen;
@@ -176,16 +178,9 @@ int canopy_start_create(canopy_node* node, const char* group, const char* const*
     const auto& state = required(node, "node")->node;
     const canopy::GroupName name = group_named(group);
     const canopy::CreateOptions chosen = create_options_from(Options(options));
-    const auto finish = [chosen, subject = std::string(group)](
-                            const boost::system::error_code& error,
-                            const canopy::CreateResult& result) {
+    const auto finish = [subject = std::string(group)](const boost::system::error_code& error,
+                                                       const canopy::CreateResult&) {
       if (error) throw CallError(error, subject);
-      // The caller would otherwise believe that the group is protected.
-      if (result.access_differs && !(chosen.access == canopy::AccessList()))
-        throw CallError(CANOPY_CONFLICT,
-                        fmt::format("{}: the group exists with another access list: change "
-                                    "it with `canopy access`",
-                                    subject));
     };
     start_call<canopy::CreateResult>(
         state, Deadline(timeout_ms), call,

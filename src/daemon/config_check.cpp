@@ -91,7 +91,8 @@ std::string find_start_problem(const DaemonSettings& settings, const Modules& mo
   try {
     for (const Module* module : modules) module->prepare();
     check_data_option(options);
-    load_valid_credentials(options.tls, options.name);
+    refuse_open_port(options);
+    load_valid_credentials(options);
     check_control_option(settings);
     check_listen_options(settings, modules);
     for (const Module* module : modules) module->check(settings);

@@ -152,12 +152,6 @@ void declare_access(OptionTable& table, DaemonSettings& settings) {
            "admin tokens. Give every peer the same value (default: nobody)")
       .value_name("WHO");
   table.check([&settings] { return check_grant("group-operators", settings.group_operators); });
-  table
-      .add("closed-names", settings.closed_names,
-           "names that can be used only once they have been created, and not at all while this "
-           "peer lacks a majority of its cluster; up to 64 patterns, the same on all peers")
-      .value_name("PATTERN");
-  table.check([&settings] { return closed_names_problem(settings.closed_names); });
 }
 
 void declare_cluster(OptionTable& table, DaemonSettings& settings) {
@@ -206,19 +200,6 @@ void declare_tuning(OptionTable& table, DaemonSettings& settings) {
       .add("pastry.probes-per-second", pastry.probes_per_second,
            "probe rate limit, with bursts after idle periods; leaf set probes have priority")
       .range(1, 100'000);
-  table
-      .add("pastry.entry-probe-min", pastry.entry_probe_min,
-           "minimum interval between probes of an idle routing table entry; the interval adapts to "
-           "the failure rate")
-      .range(1s, 24h);
-  table
-      .add("pastry.entry-probe-max", pastry.entry_probe_max,
-           "maximum interval between probes of an idle routing table entry")
-      .range(1s, 24h);
-  table.check([&pastry]() -> std::optional<std::string> {
-    if (pastry.entry_probe_min <= pastry.entry_probe_max) return std::nullopt;
-    return "pastry.entry-probe-min must be at most pastry.entry-probe-max";
-  });
   table.check([&pastry] {
     return lease_problem(pastry, {"pastry.lease", "pastry.heartbeat", "pastry.probe-timeout"});
   });
@@ -327,7 +308,8 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .range(100ms, 10min);
 }
 
-void declare_peer_tls(OptionTable& table, TlsOptions& tls) {
+void declare_peer_tls(OptionTable& table, DaemonSettings& settings) {
+  TlsOptions& tls = settings.tls;
   const auto add_file = [&table](const char* name, std::string& path, const char* help) {
     table.add(name, path, help)
         .value_name("FILE")
@@ -336,22 +318,18 @@ void declare_peer_tls(OptionTable& table, TlsOptions& tls) {
           return "give a file, or omit the option";
         });
   };
-  add_file("tls-ca", tls.ca_file, "CA certificates in PEM, for mutual TLS between peers");
+  add_file(
+      "secret-file", settings.secret_file,
+      "the cluster's secret, from `canopy secret`; only peers that have it can join, and their "
+      "links use TLS; changes apply within seconds");
+  table.add("allow-any-peer", settings.allow_any_peer,
+            "admit peers without a secret or certificate, from any address and without encryption");
+  add_file("tls-ca", tls.ca_file, "certificates of your own CA in PEM, instead of --secret-file");
   add_file("tls-certificate", tls.certificate_file,
            "certificate chain in PEM for this peer's name; SIGHUP reloads all TLS files");
   add_file("tls-key", tls.key_file, "the peer certificate's key in PEM");
   add_file("tls-crl", tls.crl_file, "certificate revocation lists in PEM");
-  table
-      .add("tls-mode", tls.mode,
-           "with certificates: optional also allows peers without TLS, while a cluster switches "
-           "over")
-      .choice("required", TlsMode::required)
-      .choice("optional", TlsMode::optional);
-  table.check([&table, &tls]() -> std::optional<std::string> {
-    if (tls.certificate_file.empty() && table.find("tls-mode")->source() == OptionSource::flag)
-      return "--tls-mode needs --tls-ca, --tls-certificate and --tls-key";
-    return tls_options_problem(tls);
-  });
+  table.check([&settings] { return tls_options_problem(settings.tls, settings.secret_file); });
 }
 
 void declare_flow(OptionTable& table, FlowOptions& flow) {
@@ -400,7 +378,7 @@ void declare_relay(OptionTable& table, RelayPolicy& relay) {
 
 void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_place(table, settings);
-  declare_peer_tls(table, settings.tls);
+  declare_peer_tls(table, settings);
   declare_flow(table, settings.overlay.scribe.flow);
   declare_relay(table, settings.overlay.scribe.relay);
   table.add("sole-publisher-routes", settings.overlay.scribe.borrows,
@@ -412,7 +390,7 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_limits(table, settings);
   table.refuse_empty_variables({"data", "credentials", "gateway-certificate", "gateway-key",
                                 "group-creators", "http-token-file", "http-certificate", "http-key",
-                                "tls-ca", "tls-certificate", "tls-key", "tls-crl", "closed-names"});
+                                "tls-ca", "tls-certificate", "tls-key", "tls-crl", "secret-file"});
 }
 
 std::string node_name(const DaemonSettings& settings) {
@@ -435,6 +413,8 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.found = settings.found;
   options.leave_cluster = settings.leave_cluster;
   options.tls = settings.tls;
+  options.secret_file = settings.secret_file;
+  options.allow_any_peer = settings.allow_any_peer;
   options.cluster = settings.cluster;
   options.data_directory = settings.data;
   options.profile = settings.profile;
@@ -450,8 +430,6 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.tuning.probe_timeout = overlay.pastry.probe_timeout;
   options.tuning.probe_retries = overlay.pastry.probe_retries;
   options.tuning.probes_per_second = overlay.pastry.probes_per_second;
-  options.tuning.entry_probe_min = overlay.pastry.entry_probe_min;
-  options.tuning.entry_probe_max = overlay.pastry.entry_probe_max;
   options.tuning.parent_heartbeat = overlay.scribe.heartbeat_interval;
   options.tuning.parent_heartbeats_missed = overlay.scribe.heartbeats_missed;
   options.tuning.child_refresh = overlay.scribe.child_refresh_interval;
@@ -463,7 +441,6 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   for (const std::string& creator : settings.group_creators)
     add_creator(options.group_creators, creator);
   for (const std::string& entry : settings.group_operators) add_to(options.group_operators, entry);
-  options.closed_names = settings.closed_names;
   options.groups_joined_max = settings.groups_joined_max;
   options.child_entries_max = overlay.scribe.child_entries_max;
   options.publish_messages_per_second = overlay.scribe.publish_messages_max;

@@ -25,6 +25,8 @@ struct DaemonSettings {
   bool found = false;
   std::string leave_cluster;
   TlsOptions tls;
+  std::string secret_file;
+  bool allow_any_peer = false;
   std::string cluster = "canopy";
   std::string data;           // empty: nothing is kept
   std::string control;        // empty: see control_path.hpp
@@ -47,7 +49,6 @@ struct DaemonSettings {
   Duration departure_time_max = std::chrono::seconds(5);
   std::vector<std::string> group_creators;   // empty: anyone
   std::vector<std::string> group_operators;  // empty: nobody
-  std::vector<std::string> closed_names;
   std::size_t groups_joined_max = NodeOptions().groups_joined_max;
 };
 

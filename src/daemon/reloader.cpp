@@ -16,6 +16,8 @@ Reloader::Reloader(boost::asio::io_context& io, const DaemonSettings& settings,
   parts_.push_back(
       {nullptr, FileWatch({tls.ca_file, tls.certificate_file, tls.key_file, tls.crl_file})});
   std::erase_if(parts_, [](const Part& part) { return part.files.empty(); });
+  // The node watches this file itself, but SIGHUP applies it at once.
+  if (!settings.secret_file.empty()) parts_.push_back({nullptr, FileWatch({})});
 }
 
 void Reloader::start(clients::Hub& hub) {

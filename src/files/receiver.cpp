@@ -86,7 +86,8 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
       env_,
       CatalogWatch::Handlers{std::bind_front(&Receiver::on_announcement, this), on_state,
                              std::bind_front(&Receiver::on_refused_announcement, this), remember},
-      destination_->marks(Marks::group).contains(restricted_mark), options_.require_majority);
+      destination_->marks(Marks::group).contains(restricted_mark),
+      options_.require_majority || options_.until_current);
   status_.emplace(context_, catalog_, downloads_, [this](const Problem& problem) {
     if (problem.is_final()) stop({problem.code, status_group(env_.here) + ": " + problem.text});
   });

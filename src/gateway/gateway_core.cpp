@@ -14,6 +14,7 @@
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
 #include "gateway/gateway_options.hpp"
+#include "gateway/storage_settings.hpp"
 #include "io/directories.hpp"
 #include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
@@ -52,7 +53,7 @@ void require_storage_threads() {
 GatewayOptions with_stored_settings(const NodeCore& node, GatewayOptions options) {
   options.storage = node::with_attached_storage(node.data_directory(), options.storage);
   for (std::string* path : {&options.credentials_file, &options.certificate_file, &options.key_file,
-                            &options.storage.secret_file, &options.sns.http_ca_file})
+                            &options.sns.http_ca_file})
     files::make_absolute(*path);
   for (BridgeTokenFile& token : options.bridge_token_files) files::make_absolute(token.file);
   return options;
@@ -82,6 +83,9 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
   if (node_->is_client() &&
       (options_.storage.is_postgres() || options_.storage.scope == QueueScope::ring))
     throw StartError(sharing_needs_peer);
+  if (const std::string problem = node::problem_with_host(options_, node_->options());
+      !problem.empty())
+    throw StartError(problem);
   try {
     queue::Md5::require();
     if (durable()) {
@@ -159,8 +163,8 @@ void GatewayCore::start_health() {
       NodeRef(node_, executor_),
       node::GatewayHealth::Sources{
           *queues_, [this] { return bridges(); }, node_->self().name, options_.default_account,
-          queues_->secret(), options_.storage.scope == QueueScope::local,
-          node::shared_settings(options_), std::bind_front(&GatewayCore::counters, this),
+          options_.storage.scope == QueueScope::local, node::shared_settings(options_),
+          std::bind_front(&GatewayCore::counters, this),
           std::bind_front(&GatewayCore::measure_logs, this),
           std::bind_front(&GatewayCore::measure_topics, this)});
   const bool is_private = !node_->data_directory().empty() && !queues_->is_clustered();
@@ -271,7 +275,7 @@ void GatewayCore::attach_storage(const node::AttachRequest& request) {
   if (request.partitions != 0) options.storage.partitions = request.partitions;
   const auto bridges = make_cluster_bridges();
   auto cluster = std::make_unique<routing::Cluster>(
-      node_, executor_, options, node::to_limits(options), std::string(), routing::IfAway::fail);
+      node_, executor_, options, node::to_limits(options), routing::IfAway::fail);
   node::save_attached_storage(node_->data_directory(), options.storage);
 
   node::Partition& embedded = *queues_->embedded();

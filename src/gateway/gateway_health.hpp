@@ -22,8 +22,7 @@ class GatewayHealth final : public GatewayProbe {
     std::function<std::shared_ptr<detail::BridgeSet>()> bridges;
     std::string name;
     std::string account;
-    std::string secret;  // of gateways that share queues without a database
-    bool is_separate;    // its queues are local on purpose
+    bool is_separate;  // its queues are local on purpose
     SharedSettings settings;
     std::function<std::vector<Counter>()> counters;
     std::function<void(std::function<void(LogUsage)>)> measure_logs;

@@ -10,13 +10,15 @@
 #include "base/options/option_value.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/gateway_settings.hpp"
-#include "gateway/storage_settings.hpp"
+#include "node/bootstrap/advertise.hpp"
 
 namespace canopy::node {
 
 queue::Limits to_limits(const GatewayOptions& options) {
   queue::Limits limits{options.limits};
   limits.relaxed_policies = options.allow_anonymous;
+  limits.accepts_encryption = options.allow_anonymous || options.storage.encrypted;
+  limits.accepts_inert_settings = options.allow_anonymous;
   limits.waiters_max = options.receives_waiting_max;
   return limits;
 }
@@ -45,6 +47,8 @@ gateway::FrontOptions to_front_options(const GatewayOptions& options) {
   for (const std::string& range : options.trusted_proxies)
     front.proxy.trusted_proxies.push_back(queue::IpRange::parse(range).value());
   front.cors = gateway::CorsPolicy(options.cors_origins);
+  front.checks_host =
+      options.allow_anonymous && is_loopback(parse_endpoint(options.listen).value());
   return front;
 }
 
@@ -79,7 +83,8 @@ SharedSettings shared_settings(const GatewayOptions& options) {
   for (const auto& option : table.options()) {
     const std::string flag = option->flag();
     const bool is_shared = flag == "account" || flag == "region" || flag == "create-on-first-use" ||
-                           flag.starts_with("sqs-") || flag.starts_with("sns-");
+                           flag == "storage-encrypted" || flag.starts_with("sqs-") ||
+                           flag.starts_with("sns-");
     const bool depends_on_host = option->is_path() || flag == "sns-http-requests";
     const std::vector<std::string> values = option->current();
     if (!is_shared || depends_on_host || values.empty()) continue;
@@ -95,7 +100,6 @@ std::string problem_with_files(const GatewayOptions& options, const std::string&
   try {
     read_credentials(options);
     read_bridge_tokens(options.bridge_token_files, cluster);
-    read_gateway_secret(options.storage);
     gateway::check_tls(to_http_options(options));
     return {};
   } catch (const std::exception& error) {

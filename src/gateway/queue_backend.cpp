@@ -63,11 +63,10 @@ void add_totals(QueueService::Counters& sum, const QueueService::Counters& more)
 QueueBackend::QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
                            const boost::asio::any_io_executor& executor,
                            const GatewayOptions& options)
-    : options_(service_options(*node, options)),
-      secret_(options_.host.machine.clustered ? read_gateway_secret(options.storage) : "") {
+    : options_(service_options(*node, options)) {
   const queue::MachineConfig& machine = options_.host.machine;
   if (machine.clustered)
-    cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits, secret_,
+    cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
                                                   routing::IfAway::wait);
   router_ = cluster_.get();
   if (!options.storage.is_postgres() || !options_.directory.empty())

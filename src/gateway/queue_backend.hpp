@@ -45,7 +45,6 @@ class QueueBackend final : public gateway::Service {
 
   bool is_clustered() const { return router_ != nullptr; }
   // Of gateways that share queues without a database.
-  const std::string& secret() const { return secret_; }
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
   bool awaits_database() const { return is_clustered() && cluster_->awaits_database(); }
@@ -71,7 +70,6 @@ class QueueBackend final : public gateway::Service {
                                             std::function<bool()> has_lease);
 
   QueueServiceOptions options_;
-  const std::string secret_;
   MakePoolExtensions make_extensions_;
   mutable std::mutex mutex_;
   std::set<Partition*> owned_;

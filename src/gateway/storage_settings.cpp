@@ -1,10 +1,5 @@
 #include "gateway/storage_settings.hpp"
 
-#include <fmt/format.h>
-
-#include "base/text_reader.hpp"
-#include "io/log.hpp"
-#include "io/piped_file.hpp"
 #include "storage/postgres/url.hpp"
 
 namespace canopy::node {
@@ -24,6 +19,9 @@ void declare_storage(OptionTable& table, StorageOptions& storage) {
             "accept a PostgreSQL server without synchronous replication or fsync");
   table.add("storage-replicated-disk", storage.replicated_disk,
             "accept a PostgreSQL server whose disk is replicated in place of synchronous standbys");
+  table.add("storage-encrypted", storage.encrypted,
+            "declare the disk or database encrypted, so that queues and topics accept and report "
+            "server-side encryption");
   table
       .add("storage-partitions", storage.partitions,
            "number of partitions in the database, which can only grow; 0 keeps them, or creates 8")
@@ -40,10 +38,6 @@ void declare_storage(OptionTable& table, StorageOptions& storage) {
       .choice("auto", QueueScope::automatic)
       .choice("local", QueueScope::local)
       .choice("ring", QueueScope::ring);
-  table
-      .add("gateway-secret-file", storage.secret_file,
-           "secret shared by gateways with --queue-scope ring and no database")
-      .value_name("FILE");
   table.check([&storage]() -> std::optional<std::string> {
     if (storage.is_postgres() && storage.scope == QueueScope::local)
       return "queues in PostgreSQL are served by all gateways: remove --queue-scope local";
@@ -53,35 +47,22 @@ void declare_storage(OptionTable& table, StorageOptions& storage) {
   });
 }
 
-std::string read_gateway_secret(const StorageOptions& storage) {
-  constexpr std::size_t secret_bytes_min = 16;
-  constexpr std::size_t secret_bytes_max = 4096;
-  if (storage.secret_file.empty()) return {};
-  try {
-    // The secret may be binary. White space is ignored, so that copies saved by different editors
-    // agree.
-    std::string secret = net::read_piped_file(storage.secret_file, secret_bytes_max);
-    secret = std::string(trim_blanks(secret));
-    std::erase_if(secret, [](unsigned char c) { return std::isspace(c) != 0; });
-    if (secret.size() < secret_bytes_min)
-      throw std::runtime_error(
-          "the secret must have at least 16 characters: create one with `openssl rand -hex 32`");
-    return secret;
-  } catch (const std::runtime_error& error) {
-    throw StartError(
-        fmt::format("--gateway-secret-file {}: {}", storage.secret_file, error.what()));
-  }
+bool is_clustered(const GatewayOptions& options) {
+  return options.storage.is_postgres() || options.storage.scope == QueueScope::ring;
 }
 
-bool is_clustered(const GatewayOptions& options) {
-  const StorageOptions& storage = options.storage;
-  if (storage.is_postgres()) return true;
-  if (storage.scope != QueueScope::ring) return false;
-  if (options.allow_anonymous || !storage.secret_file.empty()) return true;
-  log::warn(
-      "queues stay local despite --queue-scope ring: a gateway that checks credentials needs "
-      "--gateway-secret-file to trust other gateways");
-  return false;
+std::string problem_with_host(const GatewayOptions& options, const NodeOptions& node) {
+  const bool checks_keys = !options.allow_anonymous;
+  if (checks_keys && !options.storage.is_postgres() && node.data_directory.empty())
+    return "a gateway that checks access keys must not lose messages that it has acknowledged: "
+           "give "
+           "--data, or --storage with a PostgreSQL URL. Only --allow-anonymous keeps queues in "
+           "memory";
+  // Gateways with a database prove themselves by its secret.
+  if (checks_keys && !options.storage.is_postgres() && is_clustered(options) && node.allow_any_peer)
+    return "with --allow-any-peer, anyone could use the queues that --queue-scope ring shares, "
+           "without an access key: give the peers a --secret-file instead";
+  return {};
 }
 
 }  // namespace canopy::node

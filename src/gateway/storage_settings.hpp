@@ -2,6 +2,7 @@
 #pragma once
 
 #include <canopy/gateway.hpp>
+#include <canopy/options.hpp>
 
 #include "base/options/option_table.hpp"
 
@@ -9,10 +10,10 @@ namespace canopy::node {
 
 void declare_storage(OptionTable& table, StorageOptions& storage);
 
-// Empty if there is no file. Throws StartError.
-std::string read_gateway_secret(const StorageOptions& storage);
-
-// Whether the gateway shares queues with others. Warns if it was asked to but cannot.
+// Whether the gateway shares queues with others.
 bool is_clustered(const GatewayOptions& options);
+
+// Why the gateway cannot run safely on this node. The result is empty if it can.
+std::string problem_with_host(const GatewayOptions& options, const NodeOptions& node);
 
 }  // namespace canopy::node

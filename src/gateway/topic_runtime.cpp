@@ -78,9 +78,13 @@ topic::Config topic_config(const GatewayOptions& options) {
   return config;
 }
 
-topics::ClientOptions webhook_options(const TopicOptions& options) {
+topics::ClientOptions webhook_options(const GatewayOptions& gateway) {
+  const TopicOptions& options = gateway.sns;
+  std::vector<std::string> denied = options.http_deny;
+  // Services on loopback trust their callers, but the holder of a key may be anywhere.
+  if (!gateway.allow_anonymous) denied.insert(denied.end(), {"127.0.0.0/8", "::1/128"});
   const std::string& ca_file = options.http_ca_file;
-  return {{options.http_allow, options.http_deny},
+  return {{options.http_allow, denied},
           ca_file.empty() ? nullptr : std::make_shared<topics::TrustedCas>(ca_file),
           options.limits.http_timeout,
           options.limits.http_requests_max};
@@ -91,7 +95,7 @@ topics::ClientOptions webhook_options(const TopicOptions& options) {
 TopicRuntime::TopicRuntime(const GatewayOptions& options, gateway::Service& queues,
                            std::optional<detail::NodeRef> node, std::string cluster)
     : resources_(new TopicResources{loop_.context(), queues, std::move(node), std::move(cluster),
-                                    topic_config(options), webhook_options(options.sns),
+                                    topic_config(options), webhook_options(options),
                                     options.waiting_bytes_max}) {
   loop_.start();
 }

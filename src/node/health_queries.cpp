@@ -24,6 +24,13 @@ bool HealthQueries::observe(Node& node, std::vector<Counter> counters) {
              0) == Mailbox::Posted::taken;
 }
 
+void HealthQueries::share_file(Node& node, std::string flag, std::string digest) {
+  node.core_->mailbox().post_always(
+      [core = node.core_.get(), flag = std::move(flag), digest = std::move(digest)] {
+        core->overlay().doctor().share_file(flag, digest);
+      });
+}
+
 void HealthQueries::traffic(Node& node, TrafficOptions options, detail::Completion<Traffic> done) {
   detail::start_on(node.core_, node.executor_, std::move(done), 0,
                    [options = std::move(options)](Overlay& overlay, const auto& operation) {
@@ -34,7 +41,8 @@ void HealthQueries::traffic(Node& node, TrafficOptions options, detail::Completi
 void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {
   detail::start_on(node.core_, node.executor_, std::move(done), 0,
                    [name = std::move(name)](Overlay& overlay, const auto& operation) {
-                     operation->complete({}, overlay.forget_peer(name));
+                     overlay.forget_peer(
+                         name, [operation](bool known) { operation->complete({}, known); });
                    });
 }
 

@@ -34,8 +34,10 @@ class HealthQueries {
   // Passes on counters that only the daemon knows, so that their rises are logged.
   // Returns false if the mailbox is full.
   static bool observe(Node& node, std::vector<Counter> counters);
-  // Declares a failed neighbour dead for good. Other peers learn it from their next check of this
-  // one. The result is false if this node does not know of such a failure.
+  // As Doctor::share_file().
+  static void share_file(Node& node, std::string flag, std::string digest);
+  // Declares a failed peer dead for good, in the whole ring. The result is false if no peer knows
+  // of such a failure.
   static void forget(Node& node, std::string name, detail::Completion<bool> done);
   // Takes a little longer than the window.
   static void traffic(Node& node, TrafficOptions options, detail::Completion<Traffic> done);

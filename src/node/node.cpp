@@ -45,7 +45,8 @@ class ExplainedChange final : public Promise<Results...> {
       : overlay_(overlay), caller_(std::move(caller)) {}
 
   void finish(boost::system::error_code error, Results... results) override {
-    if (error != errc::unconfirmed) return caller_->complete(error, std::move(results)...);
+    if (error != errc::unconfirmed || error_cause(error) != ErrorCause::none)
+      return caller_->complete(error, std::move(results)...);
     overlay_.explain_unconfirmed([caller = caller_, results...](boost::system::error_code reason) {
       caller->complete(reason, results...);
     });

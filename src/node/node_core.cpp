@@ -49,17 +49,19 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
     : is_client_(options.client.is_set()) {
   auto daemons = client::daemons_of(options);
   if (options.name.empty() && is_client_) options.name = client::default_name(options);
-  if (options.name.empty()) options.name = node::certified_name(options.tls);
+  if (options.name.empty()) options.name = node::certified_name(options);
   std::string problem = node::problem_with(options);
   if (!problem.empty()) throw StartError(problem);
   TlsOptions& tls = options.tls;
-  for (std::string* path :
-       {&options.data_directory, &tls.ca_file, &tls.certificate_file, &tls.key_file, &tls.crl_file})
+  for (std::string* path : {&options.data_directory, &options.secret_file, &tls.ca_file,
+                            &tls.certificate_file, &tls.key_file, &tls.crl_file})
     files::make_absolute(*path);
   node::Identity identity = node::wanted_identity(options);
-  tls_ = options.tls;
+  if (!is_client_) node::refuse_open_port(options);
+  options_ = options;
   payload_bytes_max_ = options.payload_bytes_max;
-  const auto credentials = node::load_credentials(tls_);
+  secret_watch_.start(options.secret_file);
+  const auto credentials = node::load_credentials(options);
   std::vector<wire::GroupState> groups;
   std::vector<durable::CatalogCopy> catalogs;
   node::KnownPeers known;
@@ -75,8 +77,9 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
     if (identity.cluster_uuid.is_nil()) node::NameFile(options.data_directory).remove();
     catalogs = node::read_catalogs(options.data_directory);
     known = node::read_known_peers(options.data_directory, identity.cluster_uuid);
-    if (!is_client_) disk_loop_.emplace("canopy-disk");
   }
+  if (!is_client_ && (directory_ || !options.secret_file.empty()))
+    disk_loop_.emplace("canopy-disk");
   data_directory_ = options.data_directory;
   identity_ = identity;
   mailbox_ = std::make_shared<node::Mailbox>(
@@ -101,6 +104,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
   if (!identity_.cluster_uuid.is_nil()) overlay_->returned(known);
   self_ = node::to_peer_info(overlay_->self());
   beginning_ = to_beginning(overlay_->first_step());
+  if (!options.secret_file.empty()) watch_secret_file();
   if (disk_loop_) disk_loop_->start();
   overlay_loop_.start();
 }
@@ -145,11 +149,29 @@ void NodeCore::close() {
 void NodeCore::reload_certificates() {
   if (home.is_parent()) throw StartError(forked_error().message());
   try {
-    if (const auto credentials = node::load_valid_credentials(tls_, self_.name))
+    if (const auto credentials = node::load_valid_credentials(options_))
       mailbox_->post_always([this, credentials] { overlay_->tls().reloaded(credentials); });
   } catch (const StartError&) {
     mailbox_->post_always([this] { overlay_->tls().reload_failed(); });
     throw;
+  }
+}
+
+// The overlay's thread keeps the time, because nothing may keep the disk's loop alive.
+void NodeCore::watch_secret_file() {
+  overlay_->timers().after(std::chrono::seconds(1), [this] {
+    boost::asio::post(disk_loop_->context(), [this] {
+      if (secret_watch_.has_settled_change(options_.secret_file)) reload_or_log();
+      boost::asio::post(overlay_loop_.context(), [this] { watch_secret_file(); });
+    });
+  });
+}
+
+void NodeCore::reload_or_log() {
+  try {
+    reload_certificates();
+  } catch (const StartError& error) {
+    log::error("{}: {}: keeping the previous secrets", self_.name, error.what());
   }
 }
 
@@ -161,7 +183,7 @@ node::FileFacts NodeCore::inspect_files(node::Effort effort) {
   if (!data_directory_.empty())
     facts.space = std::filesystem::space(data_directory_, facts.space_error);
   try {
-    node::load_valid_credentials(tls_, self_.name);
+    node::load_valid_credentials(options_);
   } catch (const StartError& error) {
     facts.tls_problem = error.what();
   }
@@ -211,7 +233,7 @@ node::OverlayHooks NodeCore::hooks() {
 // At once without a data directory.
 void NodeCore::keep(std::function<boost::system::error_code()> write, Kept kept) {
   auto& overlay = overlay_loop_.context();
-  if (!disk_loop_) return boost::asio::post(overlay, [kept = std::move(kept)] { kept({}); });
+  if (!directory_) return boost::asio::post(overlay, [kept = std::move(kept)] { kept({}); });
   boost::asio::post(disk_loop_->context(),
                     [write = std::move(write), &overlay, kept = std::move(kept)] {
                       const boost::system::error_code error = write();

@@ -24,6 +24,7 @@
 #include "node/disk/known_peers.hpp"
 #include "node/overlay.hpp"
 #include "node/publish_intake.hpp"
+#include "node/secret_file.hpp"
 
 namespace canopy::client {
 class Client;
@@ -57,6 +58,7 @@ class NodeCore {
   const node::Identity& identity() const noexcept { return identity_; }
   const std::string& data_directory() const noexcept { return data_directory_; }
   std::string failure() const;
+  const NodeOptions& options() const noexcept { return options_; }  // as given, with absolute paths
   const std::string& listen_address() const noexcept { return listen_address_; }
   std::size_t payload_bytes_max() const noexcept { return payload_bytes_max_; }
 
@@ -72,6 +74,8 @@ class NodeCore {
 
   void start_client(const boost::asio::any_io_executor& executor, const NodeOptions& options,
                     std::vector<client::DaemonAddress> daemons);
+  void watch_secret_file();
+  void reload_or_log();
   node::OverlayHooks hooks();
   void keep(std::function<boost::system::error_code()> write, Kept kept);
   void failed(const std::string& text);
@@ -93,7 +97,8 @@ class NodeCore {
   PeerInfo self_;
   std::string listen_address_;
   std::atomic<std::size_t> payload_bytes_max_ = 0;
-  TlsOptions tls_;
+  NodeOptions options_;
+  node::SecretWatch secret_watch_;  // of the disk's thread, once that runs
   Beginning beginning_ = Beginning::founds;
   mutable std::mutex mutex_;
   std::string failure_;

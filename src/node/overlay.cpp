@@ -86,7 +86,8 @@ void Overlay::restore(const std::vector<wire::GroupState>& states,
 
 void Overlay::restore_names(const NameFile& file) {
   interest::NameRecords& names = peer_.interest().names();
-  if (!file.read([&names](std::string_view chunk) { names.restore(chunk); })) names.save_all();
+  const bool is_intact = file.read([&names](std::string_view chunk) { names.restore(chunk); });
+  peer_.name_sync().restore(is_intact);
 }
 
 void Overlay::returned(const KnownPeers& peers) {
@@ -215,7 +216,9 @@ NodeStatus Overlay::current_status() {
   const scribe::RingStanding standing = ring_standing();
   status.missing_neighbors = standing.missing;
   status.in_minority = standing.is_minority();
-  status.rights_may_be_stale = standing.rights_may_be_stale();
+  status.rights_may_be_stale =
+      standing.rights_may_be_stale() ||
+      (status.state == NodeState::active && !peer_.name_sync().is_current());
   status.stale_for = std::chrono::duration_cast<std::chrono::milliseconds>(bootstrap_.stale_for());
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
@@ -267,6 +270,8 @@ Health Overlay::current_health(NodeFacts facts) {
   facts.awaits_copies = awaits_copies();
   facts.standing = ring_standing();
   facts.missing_neighbors = bootstrap_.missing_names();
+  facts.knows_changes = peer_.name_sync().is_current();
+  facts.absent_peers = peer_.name_sync().absent_peers();
   facts.groups_under_replicated = peer_.scribe().counters().groups_under_replicated;
   facts.may_lack_groups =
       state_ == NodeState::active && bootstrap_.missing_neighbors() >= config_.scribe.root_replicas;
@@ -279,6 +284,13 @@ Health Overlay::current_health(NodeFacts facts) {
           {to_peer_info(gone.peer), gone.reason == GonePeer::Reason::failed,
            facts.now - std::chrono::duration_cast<std::chrono::milliseconds>(at - gone.since)});
   return health;
+}
+
+void Overlay::forget_peer(const std::string& name, const std::function<void(bool)>& done) {
+  peer_.expire_ring_standing();
+  const bool was_known = bootstrap_.forget(name);
+  peer_.name_sync().forget_everywhere(
+      name, [was_known, done](bool was_expected) { done(was_known || was_expected); });
 }
 
 // While a ring restarts, the peers that are back may not have passed on their copies yet.
@@ -341,6 +353,13 @@ void Overlay::names_written(boost::system::error_code error) {
     hooks_.keep_names(&NameFile::sync, [this](boost::system::error_code failure) {
       if (failure) names_written(failure);
     });
+  });
+}
+
+void Overlay::sync_names(const std::function<void(bool)>& done) {
+  hooks_.keep_names(&NameFile::sync, [this, done](boost::system::error_code error) {
+    if (error) names_written(error);
+    done(name_upkeep_ != NameUpkeep::rewrite);
   });
 }
 
@@ -409,12 +428,14 @@ void Overlay::input_handled() {
 
 void Overlay::activated() {
   bootstrap_.activated();
+  if (bootstrap_.founded()) peer_.name_sync().created_cluster();
   monitor_.start();
 }
 
 // Whoever sees the node start may stop another one, which could hold the only other copies.
 bool Overlay::awaits_copies() {
-  return state_ == NodeState::active && !peer_.scribe().has_caught_up();
+  return state_ == NodeState::active &&
+         (!peer_.scribe().has_caught_up() || peer_.name_sync().is_catching_up());
 }
 
 void Overlay::finish_start() {

@@ -133,10 +133,9 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   // Calls `done` once, with errc::unconfirmed. If this peer or a neighbour cannot save groups
   // because its disk is full, the error names it.
   void explain_unconfirmed(std::function<void(boost::system::error_code)> done);
-  bool forget_peer(const std::string& name) {
-    peer_.expire_ring_standing();
-    return bootstrap_.forget(name);
-  }
+  // As HealthQueries::forget().
+  void forget_peer(const std::string& name, const std::function<void(bool)>& done);
+  Doctor& doctor() noexcept { return doctor_; }
   // Whether a group that the ring does not know may be defined on peers that are away.
   bool may_lack_groups();
   const OperationContext& context() const noexcept { return peer_.context(); }
@@ -178,6 +177,10 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void keep_state(const wire::GroupState& state) override { groups_kept_.keep(state); }
   void forget_state(const Id& group) override { groups_kept_.forget(group); }
   void keep_names(const std::vector<std::string>& chunks, bool replaces) override;
+  void sync_names(const std::function<void(bool)>& done) override;
+  std::size_t founders_needed() const override {
+    return options_.data_directory.empty() ? bootstrap_.founders_needed() : 0;
+  }
   void names_written(boost::system::error_code error);
   void superseded(PeerRef by) override { name_guard_.superseded(by); }
 

@@ -4,8 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <canopy/pattern.hpp>
-
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/uuid.hpp"
@@ -102,30 +100,23 @@ std::optional<std::string> lease_problem(const pastry::Config& ring, const Lease
       names.heartbeat, names.probe_timeout);
 }
 
-std::optional<std::string> tls_options_problem(const TlsOptions& tls) {
+std::optional<std::string> tls_options_problem(const TlsOptions& tls,
+                                               const std::string& secret_file) {
   const int given = !tls.ca_file.empty() + !tls.certificate_file.empty() + !tls.key_file.empty();
-  if (given == 3 || (given == 0 && tls.crl_file.empty())) return std::nullopt;
+  if (given == 0 && tls.crl_file.empty()) return std::nullopt;
+  if (!secret_file.empty()) return "give either --secret-file or the --tls options, but not both";
+  if (given == 3) return std::nullopt;
   return "peer TLS needs all of --tls-ca, --tls-certificate and --tls-key";
 }
 
-std::optional<std::string> closed_names_problem(const std::vector<std::string>& patterns) {
-  constexpr std::size_t patterns_max = 64;
-  if (patterns.size() > patterns_max)
-    return fmt::format("closed-names: give at most {} patterns", patterns_max);
-  for (const std::string& pattern : patterns)
-    if (const std::string_view error = pattern_error(pattern); !error.empty())
-      return fmt::format("closed-names: '{}' cannot be used: {}", pattern, error);
-  return std::nullopt;
-}
-
-std::string certified_name(const TlsOptions& tls) {
-  const auto credentials = tls_options_problem(tls) ? nullptr : load_credentials(tls);
-  return credentials ? credentials->name() : "";
+std::string certified_name(const NodeOptions& options) {
+  if (options.tls.certificate_file.empty() || tls_options_problem(options.tls, options.secret_file))
+    return {};
+  return load_credentials(options)->name();
 }
 
 std::string problem_with(const NodeOptions& options) {
-  if (const auto problem = tls_options_problem(options.tls)) return *problem;
-  if (const auto problem = closed_names_problem(options.closed_names)) return *problem;
+  if (const auto problem = tls_options_problem(options.tls, options.secret_file)) return *problem;
   if (!options.leave_cluster.empty() && !Uuid::parse(options.leave_cluster))
     return fmt::format("cannot leave the cluster '{}': give its UUID", options.leave_cluster);
   if (!is_valid_name(options.name))

@@ -28,11 +28,12 @@ struct LeaseNames {
 std::optional<std::string> lease_problem(const pastry::Config& ring, const LeaseNames& names);
 
 // What is missing among the TLS options, if anything.
-std::optional<std::string> tls_options_problem(const TlsOptions& tls);
-std::optional<std::string> closed_names_problem(const std::vector<std::string>& patterns);
+std::optional<std::string> tls_options_problem(const TlsOptions& tls,
+                                               const std::string& secret_file);
 
-// The peer name in the certificate; empty without TLS. Blocks on the disk, and throws StartError.
-std::string certified_name(const TlsOptions& tls);
+// The peer name in the certificate; empty without --tls options. Blocks on the disk, and throws
+// StartError.
+std::string certified_name(const NodeOptions& options);
 
 // Nothing if the options can be used together; else what is wrong and what to
 // do. For options that did not come through the option table.

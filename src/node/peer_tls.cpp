@@ -3,37 +3,81 @@
 #include <array>
 #include <utility>
 
+#include <boost/asio/ip/tcp.hpp>
+
+#include "base/options/option_value.hpp"
 #include "io/log.hpp"
 #include "node/diagnostics/doctor.hpp"
+#include "node/secret_file.hpp"
 
 namespace canopy::node {
+namespace {
 
-SharedTlsCredentials load_credentials(const TlsOptions& options) {
-  if (options.certificate_file.empty()) return nullptr;
+bool leads_only_to_loopback(const std::string& address) {
+  boost::asio::io_context io;
+  boost::system::error_code error;
+  const auto found = boost::asio::ip::tcp::resolver(io).resolve(
+      parse_endpoint(address)->host, "0", boost::asio::ip::resolver_base::numeric_service, error);
+  return !error && std::all_of(found.begin(), found.end(), [](const auto& entry) {
+    return entry.endpoint().address().is_loopback();
+  });
+}
+
+}  // namespace
+
+SharedTlsCredentials load_credentials(const NodeOptions& options) {
+  const TlsOptions& tls = options.tls;
+  const bool has_secret = !options.secret_file.empty();
   try {
-    return std::make_shared<const net::TlsCredentials>(net::TlsFiles{
-        options.ca_file, options.certificate_file, options.key_file, options.crl_file});
+    if (has_secret)
+      return std::make_shared<const net::TlsCredentials>(read_secrets(options.secret_file),
+                                                         options.name);
+    if (tls.certificate_file.empty()) return nullptr;
+    return std::make_shared<const net::TlsCredentials>(
+        net::TlsFiles{tls.ca_file, tls.certificate_file, tls.key_file, tls.crl_file});
   } catch (const std::runtime_error& error) {
-    throw StartError(fmt::format("peer TLS: {}", error.what()));
+    throw StartError(fmt::format(
+        "{}: {}", has_secret ? "--secret-file " + options.secret_file : "peer TLS", error.what()));
   }
 }
 
-SharedTlsCredentials load_valid_credentials(const TlsOptions& options, const std::string& name) {
+SharedTlsCredentials load_valid_credentials(const NodeOptions& options) {
   SharedTlsCredentials credentials = load_credentials(options);
-  if (const auto problem = credentials ? credentials->own_problem(name) : std::nullopt)
-    throw StartError(fmt::format("peer TLS: {}: {}", options.certificate_file, problem->text));
+  if (const auto problem = credentials ? credentials->own_problem(options.name) : std::nullopt)
+    throw StartError(fmt::format("peer TLS: {}: {}", options.tls.certificate_file, problem->text));
   return credentials;
 }
 
+void refuse_open_port(const NodeOptions& options) {
+  if (options.allow_any_peer || !options.secret_file.empty() ||
+      !options.tls.certificate_file.empty())
+    return;
+  const auto require_loopback = [](const char* option, const std::string& address) {
+    if (leads_only_to_loopback(address)) return;
+    throw StartError(fmt::format(
+        "{} {} is not a loopback address, so the peers need a secret that keeps strangers out:\n"
+        "  canopy secret > cluster.secret      # once; copy it to every host\n"
+        "  canopyd --listen 0.0.0.0:7400 --join host1:7400 --data /var/lib/canopy "
+        "--secret-file cluster.secret\n"
+        "To admit anyone who can connect, without encryption, give --allow-any-peer instead",
+        option, address));
+  };
+  for (const std::string& seed : options.join) require_loopback("--join", seed);
+  require_loopback("--listen", options.listen);
+}
+
 void PeerTls::start(SharedTlsCredentials credentials) {
-  if (credentials) links_.use_tls(std::move(credentials), options_.tls.mode == TlsMode::required);
+  links_.use_tls(std::move(credentials), !options_.allow_any_peer);
   log_problems();
 }
 
 void PeerTls::reloaded(SharedTlsCredentials credentials) {
   ++reloads_;
-  log::info("{}: reloaded the peer certificates, valid until {}", options_.name,
-            net::format_utc(credentials->expiry()));
+  if (const std::size_t secrets = credentials->secret_ids().size(); secrets != 0)
+    log::info("{}: reloaded the secret file, which has {} secret(s)", options_.name, secrets);
+  else
+    log::info("{}: reloaded the peer certificates, valid until {}", options_.name,
+              net::format_utc(credentials->expiry()));
   start(std::move(credentials));
 }
 
@@ -52,15 +96,24 @@ void PeerTls::log_problems() {
 void PeerTls::add_counters(const CounterSink& add) const {
   const net::TlsPolicy& tls = links_.tls();
   if (!tls.credentials()) return;
+  static constexpr const char* remedy =
+      "The log has their addresses. Give every host of the cluster the same --secret-file, or a "
+      "certificate from the same CA. Stop the peers that do not belong.";
   static constexpr CounterInfo problems[net::TlsProblem::kinds] = {
       {"tls.refused.no_certificate", "Peers refused for presenting no certificate."},
-      {"tls.refused.untrusted", "Peers refused for a certificate from an unknown CA."},
+      {"tls.refused.untrusted", "Peers refused for an unknown secret or CA.",
+       warns("certificate", "peers were refused, because their secret or CA is unknown here",
+             remedy)},
       {"tls.refused.expired", "Peers refused for an expired certificate."},
       {"tls.refused.revoked", "Peers refused for a revoked certificate."},
       {"tls.refused.wrong_name", "Peers refused for a certificate with another name."},
-      {"tls.refused.plaintext", "Peers refused for not using TLS."},
+      {"tls.refused.plaintext", "Peers refused for not using TLS.",
+       warns("certificate", "peers were refused, because they have no secret or certificate",
+             remedy)},
       {"tls.refused.other", "TLS handshakes that failed for another reason."},
-      {"tls.refused_by_peer", "TLS handshakes that the other peer refused."}};
+      {"tls.refused_by_peer", "TLS handshakes that the other peer refused.",
+       warns("certificate", "other peers did not accept this peer's secret or certificate",
+             remedy)}};
   for (std::size_t kind = 0; kind < std::size(problems); ++kind)
     add(tls.counters().problems[kind], problems[kind]);
   const auto unix_seconds = [](WallTime time) {

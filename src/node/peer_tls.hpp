@@ -1,4 +1,5 @@
-// Connects a node's TLS options to its links: loading, reloading, expiry warnings and counters.
+// Connects a node's secret or certificates to its links: loading, reloading, expiry warnings and
+// counters.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +18,14 @@ namespace canopy::node {
 
 using SharedTlsCredentials = std::shared_ptr<const net::TlsCredentials>;
 
-// Returns null without TLS. Blocks on the disk, and throws StartError.
-SharedTlsCredentials load_credentials(const TlsOptions& options);
+// These block on the disk or on DNS, and throw StartError.
+
+// Returns null without a secret or certificates.
+SharedTlsCredentials load_credentials(const NodeOptions& options);
 // Also throws if other peers would refuse the certificate.
-SharedTlsCredentials load_valid_credentials(const TlsOptions& options, const std::string& name);
+SharedTlsCredentials load_valid_credentials(const NodeOptions& options);
+// Throws if the node would listen or join beyond loopback, although its peers prove nothing.
+void refuse_open_port(const NodeOptions& options);
 
 // Runs on the overlay's thread. The arguments must outlive it.
 class PeerTls {

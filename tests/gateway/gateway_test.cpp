@@ -6,6 +6,7 @@
 #include <string>
 #include <thread>
 
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -121,8 +122,12 @@ TEST_F(GatewayTest, LetsAProgramPurgeADurableGroupAndChangeItsRetention) {
   EXPECT_EQ(wait(node.async_set_retention(group, {.bytes = 1000}, "", asio::use_future)), changed);
   const CreateResult again = wait(node.async_create(group, options, asio::use_future));
   EXPECT_EQ(again.retention, changed);
-  EXPECT_TRUE(again.retention_differs);
-  EXPECT_FALSE(again.access_differs || again.flow_differs);
+  CreateOptions other = options;
+  other.own_settings = {"max-size"};
+  const auto [error, kept] =
+      wait(node.async_create(group, other, asio::as_tuple(asio::use_future)));
+  EXPECT_EQ(error, errc::conflict);
+  EXPECT_EQ(kept.retention, changed);
 
   const ReplayStart third{ReplayStart::Kind::position, 3};
   EXPECT_EQ(wait(node.async_purge(group, third, "", asio::use_future)).removed, 2U);

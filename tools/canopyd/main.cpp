@@ -6,6 +6,7 @@
 #include <malloc.h>
 #include <unistd.h>
 
+#include "base/text_reader.hpp"
 #include "common/command_line.hpp"
 #include "common/escaped.hpp"
 #include "common/large_buffers.hpp"
@@ -24,8 +25,9 @@ constexpr const char* summary =
 
 constexpr const char* examples =
     "Examples:\n"
-    "  canopyd --name a --listen 10.0.0.1:7400 --data /var/lib/canopy\n"
-    "  canopyd --name b --listen 10.0.0.2:7400 --join 10.0.0.1:7400\n"
+    "  canopy secret > cluster.secret      # once; copy it to every host\n"
+    "  canopyd --listen 0.0.0.0:7400 --join host1:7400 --data /var/lib/canopy \\\n"
+    "          --secret-file cluster.secret\n"
 #ifndef CANOPY_GROUPS_ONLY
     "  canopyd --gateway 127.0.0.1:9324 --allow-anonymous --data /var/lib/canopy\n"
     "  canopyd --nats 127.0.0.1:4222 --nats-allow-anonymous\n"
@@ -61,6 +63,12 @@ struct Options {
   std::vector<std::unique_ptr<canopy::node::Module>> built_in;
 };
 
+void print_problem(std::string_view problem) {
+  std::cerr << "canopyd: ";
+  canopy::TextLines lines(problem);
+  while (const auto line = lines.next()) std::cerr << canopy::tools::escaped(*line) << "\n";
+}
+
 // What cannot be told without files is looked at, too.
 int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSettings& settings,
                  const canopy::node::Modules& modules) {
@@ -68,7 +76,7 @@ int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSet
   if (problem.empty())
     std::cout << table.effective_toml();
   else
-    std::cerr << "canopyd: " << canopy::tools::escaped(problem) << "\n";
+    print_problem(problem);
   return canopy::tools::end_output("canopyd", problem.empty() ? 0 : 1);
 }
 
@@ -91,9 +99,7 @@ int main(int argc, char** argv) {
                                              "control",
                                              "config",
                                              "check-config",
-                                             "tls-ca",
-                                             "tls-certificate",
-                                             "tls-key",
+                                             "secret-file",
                                              "log-level",
                                              "gateway",
                                              "credentials",

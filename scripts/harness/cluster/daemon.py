@@ -12,6 +12,8 @@ from harness.process import Process, Words
 
 ANY_PORT = "127.0.0.1:0"
 COMMAND_TIMEOUT_S = 600
+# It is public, so use it only in private network namespaces.
+SECRET_FILE = Path(__file__).resolve().with_name("test.secret")
 
 
 class Daemon(Process):
@@ -33,8 +35,21 @@ class Daemon(Process):
         super().__init__((logs or folder) / f"{name}.log", self.command_with(*arguments), **options)
 
     def command_with(self, *arguments: str | Path) -> list[str | Path]:
-        return [*self.before, self.programs / "canopyd", "--name", self.name,
+        return [*self.before, *self.secret_prefix(arguments), self.programs / "canopyd",
+                "--name", self.name,
                 "--listen", self.listen, "--control", self.control, *arguments]
+
+    def secret_prefix(self, arguments: Words) -> list[str]:
+        """Gives a daemon beyond loopback the common secret, unless the caller has chosen otherwise.
+
+        It is a variable, because a baseline's daemon may lack the option.
+        """
+        words = " ".join(map(str, [*self.before, *arguments]))
+        hosts = [self.listen, *re.findall(r"--(?:join|listen)[ =](\S+)", words)]
+        if all(host.startswith(("127.", "[::1]", "localhost:")) for host in hosts) or re.search(
+                "secret.file|tls.ca|allow.any.peer", words, re.IGNORECASE):
+            return []
+        return ["env", f"CANOPY_SECRET_FILE={SECRET_FILE}"]
 
     def announced(self, words: str) -> str:
         """The address in the latest line that starts with these words, or an empty string."""

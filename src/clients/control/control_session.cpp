@@ -398,7 +398,8 @@ void ControlSession::on_queue_call(RequestId id, const control::QueueCall& reque
   clients::Queues::Call call{request.action(), body.view(), request.account(), request.region()};
   const clients::Permissions& permissions = session_.permissions();
   if (permissions.is_limited_to_queues(request.action()))
-    call.check_queue = std::bind_front(&clients::Permissions::require_queue, &permissions);
+    call.check_queue =
+        std::bind_front(&clients::Permissions::require_queue, &permissions, request.action());
   try {
     const auto pending = host_->hub.queues->call(
         call, bound(id, [id](ControlSession& self, unsigned status, const std::string& json) {

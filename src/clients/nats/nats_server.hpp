@@ -23,6 +23,7 @@ class Server final : private ClientDirectory {
   ~Server() override;
 
   std::string url() const;
+  const Tokens& tokens() const noexcept { return context_.tokens; }
   const gateway::TlsContext* tls() const { return listener_.tls(); }  // null without a certificate
   // Why clients that verify certificates cannot move between this daemon and those that it tells
   // them of. Empty if they can.

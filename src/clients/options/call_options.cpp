@@ -290,6 +290,9 @@ CreateChoices read_create(CallSource& source) {
   chosen.options.retention = {chosen.max_age.value_or(Retention().age),
                               chosen.max_size.value_or(0)};
   chosen.options.flow = chosen.flow.value_or(FlowPolicy::automatic);
+  if (chosen.max_age) chosen.options.own_settings.emplace_back("max-age");
+  if (chosen.max_size) chosen.options.own_settings.emplace_back("max-size");
+  if (chosen.flow) chosen.options.own_settings.emplace_back("flow");
   return chosen;
 }
 

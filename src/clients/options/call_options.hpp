@@ -23,7 +23,7 @@ struct PublishChoices {
 
 struct CreateChoices {
   CreateOptions options;
-  // Which of the options were given, for the report on a group that exists.
+  // Which of the options were given.
   std::optional<std::chrono::milliseconds> max_age;
   std::optional<std::uint64_t> max_size;
   std::optional<FlowPolicy> flow;

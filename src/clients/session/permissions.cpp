@@ -143,13 +143,16 @@ bool Permissions::is_limited_to_queues(std::string_view action) const {
          !client_.may(right_for_any_queue(action));
 }
 
-void Permissions::require_queue(std::string_view name, bool is_in_default_place) const {
+void Permissions::require_queue(std::string_view action, std::string_view name,
+                                bool is_in_default_place) const {
   if (!is_in_default_place)
     forbid(
         "this needs a token with the admin right: the queue right covers only the daemon's own "
         "account and region");
-  if (!client_.may_use_queue(name))
-    forbid(fmt::format("this needs a token with the queue right for '{}'",
+  const bool only_sends = action.starts_with("SendMessage") || action == "GetQueueUrl";
+  if (!client_.may_use_queue(only_sends ? Rights::send : Rights::queue, name))
+    forbid(fmt::format("this needs a token with the {} right for '{}'",
+                       only_sends ? "send or the queue" : "queue",
                        printable_excerpt(name, queue_name_bytes_shown)));
 }
 

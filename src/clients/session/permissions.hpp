@@ -37,10 +37,12 @@ class Permissions {
   // For the settings that `create` or `set-access` would give a group.
   void require_settings(const GroupName& group, const CreateOptions& settings) const;
   void require_gateway_action(std::string_view action) const;
-  // Whether only the queue right allows the action. Its queue must then pass require_queue().
+  // Whether only the send or queue right may allow the action. Its queue must then pass
+  // require_queue().
   bool is_limited_to_queues(std::string_view action) const;
   // The right covers only the gateway's default account and region.
-  void require_queue(std::string_view name, bool is_in_default_place) const;
+  void require_queue(std::string_view action, std::string_view name,
+                     bool is_in_default_place) const;
 
   bool may_publish(const GroupName& group) const;
   bool may_subscribe(const GroupName& group, const JoinOptions& options) const;

@@ -24,7 +24,8 @@ bool is_queue_pattern(std::string_view pattern) {
 }
 
 constexpr const char* rights_expected =
-    "the token must be followed by its rights: watch, work, inspect, publish, queue or admin, each "
+    "the token must be followed by its rights: watch, work, inspect, publish, send, queue or "
+    "admin, each "
     "alone or as RIGHT:PATTERN";
 
 const char* unknown_right_problem(std::string_view name) {
@@ -47,6 +48,13 @@ Rights right_named(std::string_view name) {
   return Rights::none;
 }
 
+bool has_hash_in_pattern(std::string_view rights) {
+  const std::size_t hash = rights.find('#');
+  if (hash == std::string_view::npos) return false;
+  const std::size_t word = rights.find_last_of(token_file_separators, hash) + 1;
+  return rights.find(':', word) < hash;
+}
+
 ParsedRights parse_rights(std::string_view text) {
   ParsedRights parsed;
   bool has_pattern = false;
@@ -58,12 +66,13 @@ ParsedRights parse_rights(std::string_view text) {
     const std::size_t colon = word.find(':');
     const Rights right = right_named(word.substr(0, colon));
     if (right == Rights::none) return {.problem = unknown_right_problem(word.substr(0, colon))};
+    const bool is_for_queues = right == Rights::send || right == Rights::queue;
     if (colon == std::string_view::npos) {
       // Otherwise a damaged line end would give this token the next one's rights.
       if (has_pattern && *(word.data() - 1) != ',')
         return {.problem = "after a right with a pattern, separate the rights by commas alone"};
-      if (right == Rights::queue)
-        parsed.queues.emplace_back("*");
+      if (is_for_queues)
+        parsed.queues.push_back({right, "*"});
       else
         parsed.rights = static_cast<Rights>(static_cast<unsigned>(parsed.rights) |
                                             static_cast<unsigned>(right));
@@ -71,12 +80,13 @@ ParsedRights parse_rights(std::string_view text) {
     }
     const std::string_view pattern = word.substr(colon + 1);
     has_pattern = true;
-    if (right == Rights::queue) {
+    if (is_for_queues) {
       if (!is_queue_pattern(pattern))
         return {.problem =
-                    "the queue right takes a queue's name or a prefix with *, as in queue:jobs or "
+                    "the rights send and queue take a queue's name or a prefix with *, as in "
+                    "queue:jobs or "
                     "queue:jobs-*"};
-      parsed.queues.emplace_back(pattern);
+      parsed.queues.push_back({right, std::string(pattern)});
       continue;
     }
     parsed.scoped.push_back({right, GroupName::parse(pattern)});

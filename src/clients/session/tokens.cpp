@@ -11,6 +11,7 @@
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "io/log.hpp"
+#include "node/diagnostics/shared_settings.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -51,11 +52,13 @@ bool Client::may(Rights wanted, const GroupName& group, bool is_pattern) const {
          });
 }
 
-bool Client::may_use_queue(std::string_view name) const {
+bool Client::may_use_queue(Rights wanted, std::string_view name) const {
   if (may(Rights::admin)) return true;
-  return queues && std::ranges::any_of(*queues, [name](std::string_view pattern) {
-           return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
-                                         : name == pattern;
+  return queues && std::ranges::any_of(*queues, [&](const QueueRights& held) {
+           const std::string_view pattern = held.pattern;
+           return includes(held.rights, wanted) &&
+                  (pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
+                                          : name == pattern);
          });
 }
 
@@ -84,7 +87,9 @@ Tokens Tokens::parse(std::string_view text) {
       throw problem(
           "expected TOKEN RIGHTS, where the token has at least 16 letters, digits or characters of "
           "-._~+/=!$%&*?@^ (canopy token prints one)");
-    rest = rest.substr(0, rest.find('#')).substr(token.size());
+    rest.remove_prefix(token.size());
+    if (has_hash_in_pattern(rest)) throw problem(hash_is_no_wildcard);
+    rest = rest.substr(0, rest.find('#'));
     ParsedRights parsed = parse_rights(rest);
     if (!parsed.problem.empty()) throw problem(parsed.problem);
     if (!parsed.warning.empty()) warn(parsed.warning);
@@ -97,7 +102,7 @@ Tokens Tokens::parse(std::string_view text) {
     if (!parsed.scoped.empty())
       client.scoped = std::make_shared<const std::vector<ScopedRights>>(std::move(parsed.scoped));
     if (!parsed.queues.empty())
-      client.queues = std::make_shared<const std::vector<std::string>>(std::move(parsed.queues));
+      client.queues = std::make_shared<const std::vector<QueueRights>>(std::move(parsed.queues));
     if (!tokens.clients_.emplace(client.digest, client).second)
       throw problem("this token is listed twice");
   }
@@ -115,6 +120,23 @@ Tokens Tokens::load(const std::string& path, std::string_view option) {
   } catch (const std::runtime_error& error) {
     throw std::runtime_error(fmt::format("{} {}: {}", option, path, error.what()));
   }
+}
+
+std::string Tokens::digest() const {
+  std::vector<std::string> entries;
+  for (const auto& token : clients_) {
+    const auto add = [&](Rights rights, const std::string& scope) {
+      entries.push_back(
+          fmt::format("{:02x} {} {}", fmt::join(token.first, ""), static_cast<int>(rights), scope));
+    };
+    const Client& client = token.second;
+    add(client.rights, "");
+    for (std::size_t i = 0; client.scoped && i < client.scoped->size(); ++i)
+      add((*client.scoped)[i].rights, (*client.scoped)[i].pattern.to_string({}));
+    for (std::size_t i = 0; client.queues && i < client.queues->size(); ++i)
+      add((*client.queues)[i].rights, (*client.queues)[i].pattern);
+  }
+  return node::list_digest(std::move(entries));
 }
 
 Client Tokens::find(const Sha256& digest) const {
@@ -138,7 +160,9 @@ Result Tokens::refusal(std::string_view token) const {
 bool Tokens::still_grants(const Client& client) const {
   const Client now = find(client.digest);
   if (!now.may(client.rights)) return false;
-  const auto keeps_queue = [&now](const std::string& each) { return now.may_use_queue(each); };
+  const auto keeps_queue = [&now](const QueueRights& each) {
+    return now.may_use_queue(each.rights, each.pattern);
+  };
   if (client.queues && client.queues != now.queues &&
       !std::ranges::all_of(*client.queues, keeps_queue))
     return false;

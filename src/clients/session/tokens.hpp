@@ -26,7 +26,7 @@ struct Client {
   Rights rights = Rights::none;  // for all names, and for the daemon as a whole
   bool is_local = false;         // it has the daemon's own rights in every group
   std::shared_ptr<const std::vector<ScopedRights>> scoped = {};  // null if there are none
-  std::shared_ptr<const std::vector<std::string>> queues = {};   // likewise; see ParsedRights
+  std::shared_ptr<const std::vector<QueueRights>> queues = {};   // likewise; see ParsedRights
   bool has_token = false;                                        // that the token file lists
 
   // The first eight hex digits of the token's SHA-256; empty without a token.
@@ -36,7 +36,7 @@ struct Client {
   // If the name is a pattern, the client needs the rights for every name that it matches.
   bool may(Rights wanted, const GroupName& group, bool is_pattern = false) const;
   // Takes a queue's name, or a pattern that must lie within one of the client's.
-  bool may_use_queue(std::string_view name) const;
+  bool may_use_queue(Rights wanted, std::string_view name) const;
 };
 
 class Tokens {
@@ -49,6 +49,9 @@ class Tokens {
 
   // Likely mistakes in the file, which load() logs.
   const std::vector<std::string>& warnings() const noexcept { return warnings_; }
+
+  // Is equal for files that grant the same, and reveals no token.
+  std::string digest() const;
 
   // An unknown token has no rights.
   Client identify(std::string_view token) const;

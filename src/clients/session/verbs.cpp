@@ -94,28 +94,9 @@ json::object describe_retention(const Retention& limits) {
   return {{"max_age_ms", limits.age.count()}, {"max_size", limits.bytes}};
 }
 
-json::object describe_creation(const CreateResult& created, const CreateChoices& chosen,
-                               bool has_grants) {
-  const RetentionChange limits{chosen.max_age, chosen.max_size};
-  const std::optional<Retention>& kept = created.retention;
-  json::object result = kept ? describe_retention(*kept) : json::object();
+json::object describe_creation(const CreateResult& created) {
+  json::object result = created.retention ? describe_retention(*created.retention) : json::object();
   result["existed"] = created.existed;
-  json::array unapplied;
-  if (limits.age && (!kept || kept->age != *limits.age)) unapplied.emplace_back("max_age");
-  if (limits.bytes && (!kept || kept->bytes != *limits.bytes)) unapplied.emplace_back("max_size");
-  std::string remedy = unapplied.empty() ? "" : "; change the limits with set-retention";
-  if (has_grants && created.access_differs) {
-    unapplied.emplace_back("access");
-    remedy += "; change the access list with set-access";
-  }
-  if (chosen.flow && created.flow_differs) unapplied.emplace_back("flow");
-  if (created.subjects_differ) {
-    unapplied.emplace_back("subjects");
-    remedy += "; other subjects need another group";
-  }
-  if (unapplied.empty()) return result;
-  result["not_applied"] = std::move(unapplied);
-  result["warning"] = "the group already exists, so these settings were not applied" + remedy;
   return result;
 }
 
@@ -147,15 +128,14 @@ void add_listed_subjects(Fields& parameters, std::vector<std::string>& subjects)
 
 VerbAction create_verb(Fields& parameters) {
   FieldOptions source(parameters);
-  const CreateChoices chosen = read_create(source);
-  CreateOptions options = chosen.options;
+  CreateOptions options = read_create(source).options;
   add_listed_subjects(parameters, options.subjects);
   std::string warnings = subjects_warning(options.subjects);
   const GrantChanges grants = read_grants(parameters, warnings);
   for (const auto& [member, grant] : grants) options.access.*member = grant;
-  const auto describe = [chosen, warnings,
-                         has_grants = !grants.empty()](const CreateResult& created) {
-    return with_warning_text(describe_creation(created, chosen, has_grants), warnings);
+  if (!grants.empty()) options.own_settings.emplace_back("access");
+  const auto describe = [warnings](const CreateResult& created) {
+    return with_warning_text(describe_creation(created), warnings);
   };
   return [options, describe](const VerbCall& call) mutable {
     call.permissions.require_settings(call.group, options);

@@ -45,7 +45,8 @@ struct Server::Parts {
         router(backend,
                {settings.listen->host, settings.hosts, settings.origins, settings.allow_anonymous},
                std::min(settings.streams_max,
-                        descriptors - std::min(request_connections, descriptors / 2))),
+                        descriptors - std::min(request_connections, descriptors / 2)),
+               settings.is_exposed(*settings.listen)),
         listener({&io},
                  {*settings.listen, "--http", settings.streams_max + request_connections,
                   descriptors, settings.certificate_file, settings.key_file},
@@ -122,6 +123,8 @@ std::string Server::url() const {
   if (accepts_any_host || std::ranges::count(settings.hosts, host) != 0) address.host = host;
   return "https://" + format_endpoint(address);
 }
+
+const Tokens& Server::tokens() const { return parts_->backend.tokens; }
 
 const gateway::TlsContext* Server::tls() const { return parts_->listener.tls(); }
 

@@ -10,6 +10,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "clients/session/hub.hpp"
+#include "clients/session/tokens.hpp"
 #include "clients/web/web_settings.hpp"
 
 namespace canopy::gateway {
@@ -31,6 +32,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   std::string url() const;
+  const Tokens& tokens() const;
   const gateway::TlsContext* tls() const;  // null without a certificate
 
   // Reads the files again. One that cannot be used is logged, and its old content stays in force.

@@ -2,6 +2,7 @@
 
 #include "gateway/aws/cors.hpp"
 #include "io/http/http_text.hpp"
+#include "node/bootstrap/advertise.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -30,10 +31,18 @@ OptionProblem check_http_combination(const Settings& settings) {
     return "give either --http-token-file or --http-allow-anonymous, not both";
   if (settings.certificate_file.empty() != settings.key_file.empty())
     return "--http-certificate and --http-key must be given together";
+  if (!settings.token_file.empty() && settings.key_file.empty() &&
+      settings.is_exposed(*settings.listen))
+    return "--http is not on loopback, so its tokens need TLS: give --http-certificate and "
+           "--http-key, or --trusted-network if nobody can watch the traffic";
   return std::nullopt;
 }
 
 }  // namespace
+
+bool Settings::is_exposed(const Endpoint& address) const {
+  return !trusted_network && !node::is_loopback(address);
+}
 
 void declare_options(OptionTable& table, Settings& settings) {
   table.add("http", settings.listen,
@@ -41,7 +50,7 @@ void declare_options(OptionTable& table, Settings& settings) {
   table
       .add("http-token-file", settings.token_file,
            "bearer tokens for the HTTP API and the console: one per line, followed by its rights "
-           "(watch, work, inspect, publish, queue, admin); reloaded on SIGHUP")
+           "(watch, work, inspect, publish, send, queue, admin); reloaded on SIGHUP")
       .value_name("FILE")
       .check(check_http_file);
   table.add("http-allow-anonymous", settings.allow_anonymous,
@@ -62,6 +71,9 @@ void declare_options(OptionTable& table, Settings& settings) {
   table.add("http-origin", settings.origins, "origin of web pages that may use the HTTP API, or *")
       .value_name("ORIGIN")
       .check(check_http_origin);
+  table.add("trusted-network", settings.trusted_network,
+            "beyond loopback, let --http and --nats take tokens without TLS, and serve /metrics "
+            "without a token");
   table
       .add("limit.http-streams", settings.streams_max,
            "maximum number of event streams and WebSocket connections")

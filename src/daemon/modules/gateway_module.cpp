@@ -15,6 +15,7 @@
 #include "gateway/gateway_core.hpp"
 #include "gateway/gateway_options.hpp"
 #include "gateway/gateway_settings.hpp"
+#include "gateway/storage_settings.hpp"
 #include "io/log.hpp"
 #include "storage/queue/api/md5.hpp"
 #include "storage/store/recovery.hpp"
@@ -44,6 +45,7 @@ class GatewayModule final : public Module {
     const bool has_store = !daemon.data.empty() &&
                            std::filesystem::exists(store::store_directory(daemon.data), ignored);
     std::string problem = problem_with_files(options, daemon.cluster);
+    if (problem.empty()) problem = problem_with_host(options, to_node_options(daemon));
     if (problem.empty()) problem = problem_with_declared_topics(options, has_store, true);
     if (problem.empty()) problem = problem_with_declared_queues(options, has_store);
     if (!problem.empty()) throw StartError(problem);

@@ -1,6 +1,7 @@
 #include "clients/nats/nats_server.hpp"
 #include "daemon/modules/listener_findings.hpp"
 #include "daemon/modules/modules.hpp"
+#include "node/health_queries.hpp"
 
 namespace canopy::node {
 namespace {
@@ -12,6 +13,13 @@ class NatsModule final : public Module {
  private:
   void declare(OptionTable& table) override {
     clients::nats::declare_options(table, settings_, web_.token_file);
+    table.check([this]() -> std::optional<std::string> {
+      if (!settings_.listen || settings_.allow_anonymous || !settings_.key_file.empty() ||
+          !web_.is_exposed(*settings_.listen))
+        return std::nullopt;
+      return "--nats is not on loopback, so its tokens need TLS: give --nats-certificate and "
+             "--nats-key, or --trusted-network if nobody can watch the traffic";
+    });
   }
   Listen listen() const override { return {"--nats", settings_.listen}; }
   void check(const DaemonSettings& /*settings*/) const override {
@@ -21,6 +29,8 @@ class NatsModule final : public Module {
   std::string start(const Host& host) override {
     settings_.drops_slow_clients = host.settings.overlay.scribe.flow.policy == FlowPolicy::drop;
     server_.emplace(host.io, effective_settings(), host.hub);
+    node_ = &host.hub.node;
+    share_tokens();
     return "NATS clients at " + server_->url() + '\n';
   }
 
@@ -41,10 +51,18 @@ class NatsModule final : public Module {
                           "name that it advertises, and let clients connect to the common name."});
   }
 
-  void reload() override { server_->reload(); }
+  void reload() override {
+    server_->reload();
+    share_tokens();
+  }
   void drain(const std::function<void()>& done) override { server_->drain(done); }
   void stop() override { server_->stop(); }
   void close() override { server_.reset(); }
+
+  void share_tokens() {
+    if (!settings_.token_file.empty())
+      HealthQueries::share_file(*node_, "nats-token-file", server_->tokens().digest());
+  }
 
   clients::nats::Settings effective_settings() const {
     clients::nats::Settings settings = settings_;
@@ -55,6 +73,7 @@ class NatsModule final : public Module {
 
   const clients::web::Settings& web_;
   clients::nats::Settings settings_;
+  Node* node_ = nullptr;
   std::optional<clients::nats::Server> server_;
 };
 

@@ -1,6 +1,7 @@
 #include "clients/web/web_server.hpp"
 #include "daemon/modules/listener_findings.hpp"
 #include "daemon/modules/modules.hpp"
+#include "node/health_queries.hpp"
 
 namespace canopy::node {
 namespace {
@@ -18,6 +19,8 @@ class WebModule final : public Module {
 
   std::string start(const Host& host) override {
     server_.emplace(host.io, settings_, host.hub, host.settings.data);
+    node_ = &host.hub.node;
+    share_tokens();
     return "console and metrics at " + server_->url() + '\n';
   }
 
@@ -32,11 +35,20 @@ class WebModule final : public Module {
     if (server_) warn_if_uncertified(listen(), server_->url(), server_->tls(), findings);
   }
 
-  void reload() override { server_->reload(); }
+  void reload() override {
+    server_->reload();
+    share_tokens();
+  }
   void stop() override { server_->stop(); }
   void close() override { server_.reset(); }
 
+  void share_tokens() {
+    if (!settings_.token_file.empty())
+      HealthQueries::share_file(*node_, "http-token-file", server_->tokens().digest());
+  }
+
   clients::web::Settings& settings_;
+  Node* node_ = nullptr;
   std::optional<clients::web::Server> server_;
 };
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <set>
+#include <map>
 #include <stdexcept>
 #include <utility>
 
@@ -41,6 +41,7 @@ const std::vector<std::string>& setting_names() {
 
 // Returns the setting that an unknown name probably stands for, or an empty view.
 std::string_view intended_setting(std::string_view name) {
+  if (name == "account_id_endpoint_mode") return {};  // a setting of the AWS SDKs
   if (name.starts_with("account") || name == "aws_account") return "account";
   if (name.starts_with("user")) return "user";
   if (name.find("secret") != std::string_view::npos) return "aws_secret_access_key";
@@ -58,6 +59,7 @@ bool apply_setting(Profile& profile, const ProfileSetting& setting) {
   const std::string_view value = trim_blanks(setting.value);
   if (value.find('\n') != std::string_view::npos)
     refuse(setting.line, setting.name + " continues on an indented line: keep it on one line");
+  if (value.empty()) refuse(setting.line, setting.name + " is empty: give a value, or remove it");
   const std::string_view bare = without_inline_comment(value);
   if (setting.name == "aws_access_key_id") {
     profile.key_id = bare;
@@ -80,18 +82,20 @@ bool apply_setting(Profile& profile, const ProfileSetting& setting) {
 // Warnings never quote the file, because a mistyped line may hold a secret.
 Profile read_profile(const ProfileSection& section, std::vector<std::string>& warnings) {
   Profile profile;
-  std::set<std::string_view> seen;
+  std::map<std::string, std::string> seen;
   for (const ProfileSetting& setting : section.settings) {
     const auto warn = [&](const std::string& text) {
       warnings.push_back(credentials_problem(setting.line, text));
     };
     if (std::ranges::count(setting_names(), setting.name) == 0) {
       if (const std::string_view intended = intended_setting(setting.name); !intended.empty())
-        warn(fmt::format("this setting is unknown and is ignored: did you mean {}?", intended));
+        refuse(setting.line, fmt::format("this setting is unknown: did you mean {}?", intended));
       continue;
     }
-    if (!seen.insert(setting.name).second)
-      warn(setting.name + " replaces an earlier value: is a [profile] line missing?");
+    const auto [earlier, is_new] =
+        seen.emplace(setting.name == "aws_account_id" ? "account" : setting.name, setting.value);
+    if (!is_new && earlier->second != setting.value)
+      refuse(setting.line, setting.name + " has another value above: is a [profile] line missing?");
     if (!apply_setting(profile, setting))
       warn("quotes, spaces, comments and non-ASCII characters count as part of " + setting.name);
   }
@@ -133,8 +137,13 @@ Credentials Credentials::parse(std::string_view text, std::string_view default_a
     Profile profile = read_profile(section, credentials.warnings_);
     const bool lacks_id = profile.key_id.empty();
     const bool lacks_secret = profile.credential.secret.empty();
-    if (lacks_id && lacks_secret) continue;  // for example, a role or SSO profile
-    if ((lacks_id || lacks_secret) && section.name == "DEFAULT") continue;
+    // Such a profile is a role, for example, or supplies half of the others' keys.
+    if ((lacks_id && lacks_secret) || ((lacks_id || lacks_secret) && section.name == "DEFAULT")) {
+      for (const ProfileSetting& setting : section.settings)
+        if (setting.name == "user" || setting.name == "account")
+          refuse(setting.line, setting.name + " applies to no key here: put it beside one");
+      continue;
+    }
     if (lacks_id) profile.key_id = defaults.key_id;
     if (lacks_secret) profile.credential.secret = defaults.credential.secret;
     if (profile.credential.account.empty()) profile.credential.account = default_account;

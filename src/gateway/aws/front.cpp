@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text/wildcard.hpp"
 #include "base/text_reader.hpp"
 #include "base/uuid.hpp"
 #include "gateway/aws/json_request.hpp"
@@ -26,6 +27,13 @@ constexpr std::string_view trace_field = "x-amzn-trace-id";
 
 // Looking at a queue without an SDK shows this many messages.
 constexpr std::int64_t peek_messages_max = 1'000;
+
+// Whether no other site can make this name lead to the loopback address.
+bool is_local_host(std::string_view authority) {
+  const std::string host = queue::lowered(without_port(authority));
+  return host.find('.') == std::string::npos || host.starts_with('[') ||
+         host.ends_with(".localhost") || queue::parse_ip_address(host);
+}
 
 std::size_t index_of(std::string_view action) { return action_index(action).value(); }
 
@@ -96,13 +104,14 @@ std::shared_ptr<const Credentials> KeyRing::get() const {
 Front::Taken Front::take(const Request& request, std::int64_t now, std::string_view peer) {
   const FrontOptions& options = shared_.options;
   Incoming in{request, now, route_of(request, peer, options.proxy, options.usual_host)};
-  if (options.cors.enabled() && CorsPolicy::is_preflight(request)) return preflight(in);
+  if (CorsPolicy::is_preflight(request)) return refuse_web_page(in).value_or(Answer());
   const std::string path = normalized_path(request.path());
   const std::string& prefix = in.route.base_url.prefix;
   in.path = without_prefix(path, prefix);
   if (in.route.prefix_is_trusted && in.path == path) in.stripped_prefix = prefix;
   if (auto status = answer_status(in.path, shared_.service)) return *std::move(status);
   if (auto certificate = take_certificate(in)) return *std::move(certificate);
+  if (auto refusal = refuse_web_page(in)) return *std::move(refusal);
   // A peek is recognized below any prefix, so that no unsigned header can turn it into a receive.
   if (const std::size_t peek = in.path.find(peek_path); peek != std::string_view::npos)
     return take_peek(in, in.path.substr(peek + peek_path.size()));
@@ -251,13 +260,26 @@ void Front::log_refusal(const Reply& reply, const queue::Error& error) {
            "Make the client's region and key agree with --region and --account");
 }
 
-Answer Front::preflight(const Incoming& in) {
+// Browsers send an Origin with every POST. A GET lacks it for images and links, and for a page
+// whose own name has been rebound to the gateway. Only an anonymous gateway obeys such a request.
+std::optional<Answer> Front::refuse_web_page(const Incoming& in) {
+  const FrontOptions& options = shared_.options;
   const std::string_view origin = in.request.field("origin");
-  if (shared_.options.cors.allows(origin)) return {};
-  shared_.refusals.record(RefusalCause::protocol, in.route.address,
-                          fmt::format("--cors-origin does not list {}", origin));
-  return fail(Protocol::query,
-              failure(queue::ErrorCode::access_denied, "This origin is not allowed."));
+  std::string reason;
+  if (!origin.empty()) {
+    if (!options.cors.allows(origin))
+      reason = fmt::format("--cors-origin does not list {}", origin);
+  } else if (options.access.allow_anonymous && in.request.method != "POST") {
+    if (in.request.field("sec-fetch-site").ends_with("-site"))
+      reason = "a request from another site needs an Origin that --cors-origin lists";
+    else if (options.checks_host && !options.proxy.public_url &&
+             !is_local_host(in.request.field("host")))
+      reason = "a GET with this Host may come from a web page: use POST, or give --public-url";
+  }
+  if (reason.empty()) return std::nullopt;
+  shared_.refusals.record(RefusalCause::protocol, in.route.address, reason);
+  return fail(Protocol::query, failure(queue::ErrorCode::access_denied,
+                                       origin.empty() ? reason : "This origin is not allowed."));
 }
 
 boost::system::result<Identity, Failure> Front::admit(const Incoming& in, std::size_t action) {

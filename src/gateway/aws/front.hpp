@@ -34,6 +34,8 @@ struct FrontOptions {
   std::string usual_host = "localhost:9324";
   ProxyOptions proxy = {};
   CorsPolicy cors = {};
+  // Set if only its address protects the gateway, which DNS rebinding would defeat.
+  bool checks_host = false;
 
   // The place of a caller inside this process. `own_url` is where the gateway listens.
   Place local_place(std::string region, queue::AccountId account, std::string own_url) const;
@@ -109,7 +111,7 @@ class Front {
                     ReadContext context);
   Taken take_query(Incoming& in);
   Taken take_peek(Incoming& in, std::string_view rest);
-  Answer preflight(const Incoming& in);
+  std::optional<Answer> refuse_web_page(const Incoming& in);
 
   // Topics (front_topics.cpp). The first two return nothing if the request is for something else.
   std::optional<Taken> take_certificate(Incoming& in);

@@ -11,7 +11,9 @@
 #include <canopy/error.hpp>
 #include <canopy/pattern.hpp>
 
+#include "base/error_text.hpp"
 #include "base/text.hpp"
+#include "base/text_reader.hpp"
 #include "gateway/bridges/bridge.hpp"
 #include "storage/topic/api/call.hpp"
 
@@ -122,7 +124,14 @@ void Bridges::add(GroupName group, const std::string& queue, Completion<BridgeIn
 }
 
 void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operation) {
-  if (const BridgePtr existing = find(name)) name = existing->name;
+  const std::string group = name_in(name.group.name);
+  if (const BridgePtr existing = find(name))
+    name = existing->name;
+  else if (looks_like_pattern(group) || trim_blanks(group) != group)
+    return operation->fail(with_text(
+        errc::bad_name, ErrorCause::none,
+        "a bridge copies one group, whose name has no wildcard and no surrounding space. To copy "
+        "many names, bridge a durable group that has them as --subjects"));
   ask(queue::AddBridge{std::move(name)}, [operation](Bridges& self, const queue::Outcome& outcome) {
     if (outcome.has_error()) return operation->fail(bridge_error(outcome.error().code));
     const BridgePtr bridge = self.ensure(get<queue::Bridge>(*outcome));
@@ -306,10 +315,6 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
   }
   info.joined = bridge.is_joined();
   info.problem = shortened(bridge.problem.empty() ? bridge.log_problem : bridge.problem);
-  if (info.problem.empty() && bridge.counts.sent == 0 && looks_like_pattern(bridge.group.name))
-    info.problem =
-        "the group is taken as a literal name, because a bridge matches no wildcards: "
-        "bridge a durable group with these --subjects instead";
   info.counts = bridge.counts;
   info.counts.lost += bridge.lost;
   return info;

@@ -77,7 +77,7 @@ class Cluster::Assembly : ClusterParts {
  public:
   Assembly(const std::shared_ptr<detail::NodeCore>& node,
            const boost::asio::any_io_executor& executor, const GatewayOptions& options,
-           const queue::Limits& limits, const std::string& secret, IfAway if_away);
+           const queue::Limits& limits, IfAway if_away);
 
   void start(ClusterHooks hooks);
   void stop();
@@ -130,7 +130,7 @@ class Cluster::Assembly : ClusterParts {
 Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
                             const boost::asio::any_io_executor& executor,
                             const GatewayOptions& options, const queue::Limits& limits,
-                            const std::string& secret, IfAway if_away)
+                            IfAway if_away)
     : node_(node),
       executor_(executor),
       storage_(options.storage),
@@ -150,9 +150,10 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
       if (if_away == IfAway::fail) throw;
     }
   }
-  // Until the database's secret is known, no frame may pass.
+  // Until the database's secret is known, no frame may pass. Without a database, the links have
+  // authenticated every peer.
   const std::string first_secret =
-      tables ? fmt::format("{}/{}", node::system_entropy(), node::system_entropy()) : secret;
+      tables ? fmt::format("{}/{}", node::system_entropy(), node::system_entropy()) : "";
   forwarder.emplace(loop, local, self.id, first_secret,
                     [core = node_.get()](const PeerDescriptor& to, const Buffer& frame) {
                       core->mailbox().post_always(
@@ -169,7 +170,7 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
   }
   locator.emplace(loop, *dispatcher, directory());
   if (identity) join_pools(*identity);
-  if (ring) join_group(secret);
+  if (ring) join_group({});
   migrator.emplace(loop, *dispatcher, *locator, self.id,
                    [this](const QueueName& name, const Home& home) {
                      directory().record(name, home);
@@ -479,9 +480,9 @@ std::vector<Counter> Cluster::Assembly::counters() const {
 
 Cluster::Cluster(const std::shared_ptr<detail::NodeCore>& node,
                  const boost::asio::any_io_executor& executor, const GatewayOptions& options,
-                 const queue::Limits& limits, const std::string& secret, IfAway if_away) {
+                 const queue::Limits& limits, IfAway if_away) {
   try {
-    assembly_ = std::make_unique<Assembly>(node, executor, options, limits, secret, if_away);
+    assembly_ = std::make_unique<Assembly>(node, executor, options, limits, if_away);
   } catch (const postgres::Error& error) {
     throw StartError(storage_failure(options.storage.url, error));
   }

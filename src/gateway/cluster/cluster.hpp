@@ -54,7 +54,7 @@ class Cluster final : public gateway::Service {
   // database and that turns out to be unusable, it ends the node with the cause.
   Cluster(const std::shared_ptr<detail::NodeCore>& node,
           const boost::asio::any_io_executor& executor, const GatewayOptions& options,
-          const queue::Limits& limits, const std::string& secret, IfAway if_away);
+          const queue::Limits& limits, IfAway if_away);
   ~Cluster() override;
 
   void start(ClusterHooks hooks);

@@ -69,8 +69,7 @@ void PlacementGroup::take(const Payload& payload) {
   if (const auto content = placement::without_mac(secret_, Buffer::copy_of(payload.view()))) {
     if (const auto notice = queue::unpack<Notice>(*content)) heard_(*notice);
   } else if (rejected_++ == 0) {
-    log::warn(
-        "ignoring a gateway in this ring that has another --storage or --gateway-secret-file");
+    log::warn("ignoring a gateway in this ring that has another --storage");
   }
 }
 

@@ -65,6 +65,11 @@ class Bootstrap final : private LifeCycleHost {
   Duration stale_for() const;
   // Declares a failed or awaited neighbour dead for good. Returns false if there is none.
   bool forget(const std::string& name);
+  // How many nodes that have no cluster can create one with this node, itself included. It is 0 if
+  // this node would wait for others to do so.
+  std::size_t founders_needed() const {
+    return options_.join.empty() || options_.found ? 1 : life_.seeds().majority_with_self();
+  }
   bool founded() const noexcept { return founded_; }
   std::uint64_t disk_failures() const {
     return cluster_record_.failures() + peer_record_.failures();

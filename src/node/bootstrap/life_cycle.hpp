@@ -123,6 +123,7 @@ class LifeCycle {
   // --- Other members ---
   GonePeers& gone() noexcept { return gone_; }
 
+  const Seeds& seeds() const noexcept { return seeds_; }
   Phase phase() const noexcept { return phase_; }
   FoundingStep first() const noexcept { return first_step(facts_); }
   const std::string& seed_list() const noexcept { return seed_list_; }  // for wire::Hello

@@ -181,6 +181,11 @@ bool Seeds::are_majority(const std::vector<std::string>& addresses) const {
   return count.matching > count.others;
 }
 
+std::size_t Seeds::majority_with_self() const {
+  const Tally count = tally([](const Seed& seed) { return seed.state == State::self; });
+  return count.matching == 0 ? 0 : (count.matching + count.others) / 2 + 1;
+}
+
 bool Seeds::any_rejects() const { return std::ranges::any_of(seeds_, &Seed::rejects); }
 
 bool Seeds::all_reject() const {

@@ -82,6 +82,8 @@ class Seeds {
 
   // Whether these addresses and this node itself are a majority of the given seeds.
   bool are_majority(const std::vector<std::string>& addresses) const;
+  // The size of a majority of the given seeds, or 0 if this node is none of them.
+  std::size_t majority_with_self() const;
   // Whether the latest dials of the given seeds were refused or distrusted.
   bool any_rejects() const;
   bool all_reject() const;

@@ -72,13 +72,24 @@ json::object limits_of(const RetentionChange& change) {
 }
 
 Query create_query(const GroupName& group, const CreateOptions& options) {
-  json::object settings = grants_of(options.access);
-  if (options.access.manage == AccessList().manage) settings.erase("manage");  // the daemon's right
+  // A setting that is sent must match that of an existing group.
+  const CreateOptions usual;
+  const auto sends = [&](const char* setting, bool has_default) {
+    return !has_default || std::ranges::count(options.own_settings, setting) != 0;
+  };
+  json::object settings;
+  if (sends("access", options.access == usual.access)) settings = grants_of(options.access);
+  if (options.access.manage == usual.access.manage) settings.erase("manage");  // the daemon's right
   settings["mode"] = to_string(options.mode);
-  settings["flow"] = options.flow == FlowPolicy::drop ? "drop" : "auto";
+  if (sends("flow", options.flow == usual.flow))
+    settings["flow"] = options.flow == FlowPolicy::drop ? "drop" : "auto";
   settings["subjects"] = json::array(options.subjects.begin(), options.subjects.end());
   if (options.mode == GroupMode::durable) {
-    const json::object limits = limits_of({options.retention.age, options.retention.bytes});
+    const auto& [age, bytes] = options.retention;
+    RetentionChange given;
+    if (sends("max-age", age == usual.retention.age)) given.age = age;
+    if (sends("max-size", bytes == usual.retention.bytes)) given.bytes = bytes;
+    const json::object limits = limits_of(given);
     settings.insert(limits.begin(), limits.end());
   }
   return {"create", Effect::repeatable, &group, options.token, std::move(settings)};

@@ -149,16 +149,8 @@ GroupName group_in(const std::string& cluster, const Json& result) {
 CreateResult creation_in(const CreateOptions& wanted, const Json& result) {
   const boost::json::object& fields = result.as_object();
   if (fields.contains("error")) return {fields.contains("mode"), mode_in(result)};
-  const auto is_unapplied = [list = fields.if_contains("not_applied")](const char* setting) {
-    return list && std::ranges::count(list->as_array(), Json(setting)) != 0;
-  };
   CreateResult created{flag_at(result, "existed"), wanted.mode};
   if (fields.contains("max_size")) created.retention = retention_in(result);
-  created.retention_differs =
-      created.existed && created.retention.value_or(wanted.retention) != wanted.retention;
-  created.access_differs = is_unapplied("access");
-  created.flow_differs = is_unapplied("flow");
-  created.subjects_differ = is_unapplied("subjects");
   return created;
 }
 

@@ -58,6 +58,15 @@ void assess_split(const NodeFacts& facts, std::vector<Finding>& findings) {
 }
 
 void assess_majority(const NodeFacts& facts, std::vector<Finding>& findings) {
+  if (facts.state == NodeState::active && !facts.knows_changes && !facts.awaits_copies)
+    findings.push_back(
+        {"majority", Finding::Severity::error,
+         "publishes and joins wait, because this peer may have missed changes of groups while it "
+         "was stopped, and has met no peer that knows them" +
+             (facts.absent_peers.empty() ? ""
+                                         : ": it misses " + list_of_absent(facts.absent_peers)),
+         "Start the other daemons, or repair the network. If they are gone for good, run `canopy "
+         "ring --forget NAME...`."});
   if (facts.state != NodeState::active || !facts.standing.rights_may_be_stale()) return;
   const std::set<std::string>& missing = facts.missing_neighbors;
   const std::string cause =

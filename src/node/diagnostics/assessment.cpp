@@ -54,7 +54,7 @@ Finding assess_ring(const NodeFacts& facts) {
   if (!facts.seed_problem.empty())
     return {"ring", Severity::error, facts.seed_problem,
             "The log has each seed's answer. Check that --join leads only to this cluster, and "
-            "that all peers have the same --cluster and certificate authority."};
+            "that all peers have the same --cluster, and the same secret or CA."};
   if (facts.awaits_copies)
     return {"ring", Severity::error, awaits_copies_text, "Wait before you stop another daemon."};
   if (facts.state == NodeState::active)
@@ -94,7 +94,7 @@ void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& find
   if (peer.certificate.expiry == WallTime{}) {
     if (facts.tls.enabled)
       findings.push_back({"certificate", Severity::warning, peer.label + " does not use TLS",
-                          "Restart it with --tls-ca, --tls-certificate and --tls-key."});
+                          "Restart it with --secret-file, or with the --tls options."});
   } else if (peer.certificate.is_due(facts.now)) {
     const bool ends_with_ca = peer.certificate.expiry == facts.tls.authority_expiry;
     findings.push_back(
@@ -116,11 +116,9 @@ void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findin
     case PeerOutcome::closed:
     case PeerOutcome::unreachable: return outbound(Severity::error, connection_remedy);
     case PeerOutcome::refused:
-      return outbound(
-          Severity::error,
-          fmt::format(
-              "Read that peer's log, and compare the names and --tls options of both peers. {}",
-              forget_remedy));
+      return outbound(Severity::error, fmt::format("Read that peer's log, and compare the names, "
+                                                   "secrets and certificates of both peers. {}",
+                                                   forget_remedy));
     case PeerOutcome::other_cluster:
       return outbound(
           Severity::error,
@@ -214,7 +212,7 @@ void assess_logs(const NodeFacts& facts, Findings& findings) {
   }
 }
 
-// Another release may report other settings, so only those that both peers know are compared.
+// Only the settings that both peers report are compared, because a peer may have no token file.
 void assess_settings(const NodeFacts& facts, Findings& findings) {
   std::map<std::string, SharedSettings> others;
   for (const PeerFacts& peer : facts.peers) {
@@ -273,11 +271,14 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
   const auto add = [&](Severity severity, const std::string& message, const char* remedy = "") {
     findings.push_back({"certificate", severity, message, remedy});
   };
-  if (!tls.enabled && tls.loopback_only)
-    add(Severity::ok, "TLS is off, and the peer port is on loopback");
-  else if (!tls.enabled)
-    add(Severity::warning, "TLS is off, so anyone who can reach the peer port can join the cluster",
-        "Create certificates with `canopy ca`, and set --tls-ca, --tls-certificate and --tls-key.");
+  if (!tls.required)
+    add(Severity::warning, "anyone who can reach the peer port can join the cluster",
+        "Give every peer the same --secret-file, and then remove --allow-any-peer.");
+  if (!tls.enabled && !tls.required) return findings;
+  if (!tls.enabled)
+    add(Severity::ok, "without a secret, only this user's processes on this machine can join");
+  else if (tls.secrets != 0)
+    add(Severity::ok, fmt::format("links use TLS, with {} trusted secret(s)", tls.secrets));
   else if (tls.authority_expiry != WallTime{} && tls.authority_expiry < now)
     add(Severity::error,
         "other peers will refuse this peer: its CA expired at " +
@@ -293,9 +294,6 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
         renew_remedy);
   else
     add(Severity::ok, "valid until " + net::format_utc(tls.term.expiry));
-  if (tls.enabled && !tls.required)
-    add(Severity::warning, "TLS is optional, so peers without a certificate can still join",
-        "Remove --tls-mode optional once every peer has a certificate.");
   if (tls.crl_expiry != WallTime{} && tls.crl_expiry < now)
     add(Severity::warning,
         "the revocation list was due for an update at " + net::format_utc(tls.crl_expiry),
@@ -313,8 +311,8 @@ Assessment assess(const NodeFacts& facts) {
     findings.push_back(std::move(finding));
   if (facts.tls.problem.empty() && !facts.files.tls_problem.empty())
     findings.push_back({"certificate", Severity::error, facts.files.tls_problem,
-                        "Repair the file, or issue a new certificate, before the next restart. The "
-                        "daemon still uses what it loaded earlier."});
+                        "Repair or replace the file before the next restart. The daemon still uses "
+                        "what it loaded earlier."});
   assess_listeners(facts, findings);
   for (const std::string& problem : facts.daemon.reload_problems)
     findings.push_back(

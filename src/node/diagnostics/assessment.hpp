@@ -44,9 +44,9 @@ struct FileFacts {
 
 struct TlsFacts {
   bool enabled = false;
-  bool required = false;
-  bool loopback_only = false;  // the peer port cannot be reached from other hosts
-  std::string problem = {};    // of the certificate in use
+  bool required = true;      // peers must prove that they belong, by TLS or by their user id
+  std::size_t secrets = 0;   // 0 with certificates from files
+  std::string problem = {};  // of the certificate in use
   CertificateTerm term = {};
   WallTime crl_expiry = {};
   WallTime authority_expiry = {};
@@ -129,6 +129,8 @@ struct NodeFacts {
   bool may_lack_groups = false;  // as many neighbours are missing as a group has copies
   scribe::RingStanding standing = {};
   std::set<std::string> missing_neighbors = {};  // the names behind RingStanding::missing
+  bool knows_changes = true;                     // see peer::NameSync::is_current()
+  std::vector<std::string> absent_peers = {};    // see peer::ExpectedPeers::absent()
 };
 
 struct Assessment {

@@ -48,16 +48,28 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
 }  // namespace
 
 TlsFacts tls_facts(const NodeOptions& options, const net::Links& links) {
-  TlsFacts facts{.loopback_only = is_loopback(*parse_endpoint(options.listen))};
+  TlsFacts facts{.required = links.tls().required()};
   const auto& credentials = links.tls().credentials();
   if (!credentials) return facts;
   facts.enabled = true;
-  facts.required = links.tls().required();
+  facts.secrets = credentials->secret_ids().size();
   facts.problem = credentials->own_problem(options.name).value_or(net::TlsProblem{}).text;
   facts.term = credentials->term();
   facts.authority_expiry = credentials->authority_expiry();
   facts.crl_expiry = credentials->crl_expiry();
   return facts;
+}
+
+SharedSettings Doctor::settings() const {
+  SharedSettings all = settings_;
+  all.insert(files_.begin(), files_.end());
+  const auto& credentials = links_.tls().credentials();
+  if (!credentials || credentials->secret_ids().empty()) return all;
+  // The order of the others does not matter, but the first secret is the one that certifies.
+  std::vector<std::string> entries = credentials->secret_ids();
+  entries.push_back("first " + entries.front());
+  all["secret-file"] = list_digest(std::move(entries));
+  return all;
 }
 
 void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
@@ -101,7 +113,7 @@ wire::HelloReject Doctor::report(std::string error) const {
           .software = CANOPY_VERSION,
           .time = net::wall_now(),
           .certificate_expiry = credentials ? credentials->expiry() : WallTime{},
-          .settings = settings_,
+          .settings = settings(),
           .certificate_margin_s =
               credentials ? static_cast<std::uint32_t>(credentials->term().margin.count()) : 0,
           .disk_full = is_disk_full_()};

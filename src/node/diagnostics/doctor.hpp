@@ -33,7 +33,9 @@ class Doctor {
         dialled_(std::move(dialled)),
         is_disk_full_(std::move(is_disk_full)) {}
 
-  const SharedSettings& settings() const noexcept { return settings_; }
+  SharedSettings settings() const;
+  // Adds a file of the daemon to the settings. `digest` is a list_digest() of its entries.
+  void share_file(const std::string& flag, std::string digest) { files_[flag] = std::move(digest); }
   void set_settings(SharedSettings settings) { settings_ = std::move(settings); }
 
   // Reports the facts and the name of the peer that answered. An unnamed `peer` matches any.
@@ -52,6 +54,7 @@ class Doctor {
 
   const NodeOptions& options_;
   SharedSettings settings_;
+  SharedSettings files_;
   net::Links& links_;
   GonePeers& gone_;
   const std::function<void()> suspect_;

@@ -42,9 +42,7 @@ const char* place_text(const StoragePlace& place, const StoragePlace* compared =
   switch (place.kind) {
     case StoragePlace::Kind::database:
       return is_other ? "in another PostgreSQL database" : "in PostgreSQL";
-    case StoragePlace::Kind::ring:
-      return is_other ? "in a ring with another --gateway-secret-file"
-                      : "in the ring (--queue-scope ring)";
+    case StoragePlace::Kind::ring: return "in the ring (--queue-scope ring)";
     case StoragePlace::Kind::local: break;
   }
   return "in its own embedded store";
@@ -65,7 +63,7 @@ Finding assess_places(const StoragePlace& own, const std::vector<StoragePlace>& 
       "storage",
       own.kind == StoragePlace::Kind::local ? Finding::Severity::error : Finding::Severity::warning,
       std::move(message),
-      "Give every gateway the same `storage`, `queue-scope` and `gateway-secret-file` in its "
+      "Give every gateway the same `storage` and `queue-scope` in its "
       "configuration, or `queue-scope = \"local\"` if it is meant to have separate queues."};
 }
 

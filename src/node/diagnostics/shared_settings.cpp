@@ -52,7 +52,9 @@ std::vector<Finding> compare_settings(const SharedSettings& own,
       message += fmt::format(", and {} more differ", differing - named_max);
     findings.push_back(
         {"settings", Finding::Severity::warning, std::move(message),
-         fmt::format("Give them the same --{}, and restart them one at a time.", flag)});
+         flag.ends_with("-file")
+             ? "Copy the same file to every host. A token file then needs SIGHUP or --auto-reload."
+             : fmt::format("Give them the same --{}, and restart them one at a time.", flag)});
   }
   return findings;
 }

@@ -86,6 +86,9 @@ void FrameStream::accept_tls(std::shared_ptr<const TlsCredentials> credentials) 
     socket_.receive(asio::buffer(&first, 1), Socket::message_peek, error);
     if (error == asio::error::would_block) return accept_tls(credentials);
     if (first != TlsSession::first_byte) return start_frames();
+    if (!credentials)
+      return end({StreamEnd::Kind::failed,
+                  "the other side uses TLS, but this peer has no --secret-file or certificate"});
     tls_ = std::make_unique<TlsSession>(credentials, descriptor_, TlsSession::Role::server);
     handshake_turn();
   });
@@ -111,8 +114,8 @@ void FrameStream::start_frames() {
 std::string FrameStream::describe_failure(std::string fallback) const {
   if (tls_ && tls_->problem()) return "TLS: " + tls_->problem()->text;
   if (tls_ && tls_->unanswered())
-    return "no answer to the TLS handshake: that peer has just stopped, or has no certificate yet "
-           "and needs --tls-mode optional here";
+    return "no answer to the TLS handshake: that peer has just stopped, or has no --secret-file or "
+           "certificate";
   return fallback;
 }
 

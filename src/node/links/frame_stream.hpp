@@ -116,7 +116,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void start_reading();
 
   // Alternatives to start_reading(), to be called before flush(). Frames wait for the handshake.
-  // accept_tls() continues without TLS if the other side does not start a TLS handshake.
+  // accept_tls() continues without TLS if the other side does not start a TLS handshake. Its
+  // credentials may be null.
   void connect_tls(std::shared_ptr<const TlsCredentials> credentials);
   void accept_tls(std::shared_ptr<const TlsCredentials> credentials);
 

@@ -9,6 +9,7 @@
 #include "base/assert.hpp"
 #include "io/clock.hpp"
 #include "node/links/link_rules.hpp"
+#include "node/links/local_access.hpp"
 #include "node/links/tcp_state.hpp"
 
 namespace canopy::net {
@@ -48,12 +49,12 @@ Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket,
 }
 
 void Link::start(const wire::Hello* hello, std::shared_ptr<const TlsCredentials> credentials) {
-  if (!credentials)
-    start_reading();
-  else if (side_ == Side::dialled)
+  if (side_ == Side::accepted)
+    accept_tls(std::move(credentials));
+  else if (credentials)
     connect_tls(std::move(credentials));
   else
-    accept_tls(std::move(credentials));
+    start_reading();
   if (hello) send_own(wire::encode(*hello));
   limit_handshake_time(hello ? hello->check : wire::Check::none);
 }
@@ -112,6 +113,8 @@ void Link::abandon() {
 Duration Link::socket_round_trip() {
   return path_state(descriptor()).value_or(PathState{}).round_trip;
 }
+
+std::optional<uid_t> Link::other_user() const { return user_at_other_end(descriptor()); }
 
 void Link::ask_alive() { send_own(wire::make_frame(wire::frame_kind::link_ping, 0)); }
 

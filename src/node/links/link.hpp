@@ -114,6 +114,8 @@ class Link final : public FrameStream {
 
   // As TCP has measured it, from the first packet on. Costs system calls.
   Duration socket_round_trip();
+  // As user_at_other_end() in local_access.hpp.
+  std::optional<uid_t> other_user() const;
   // Asks whether the process at the other end still answers.
   void ask_alive();
 

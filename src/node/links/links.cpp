@@ -180,10 +180,9 @@ void Links::link_frame(Link& link, const wire::Frame& frame) {
 void Links::link_lost(Link& link, const StreamEnd& end) {
   if (const TlsSession* session = link.tls()) {
     if (session->problem()) tls_.count(session->problem()->kind);
-    if (session->unanswered() && link.side() == Link::Side::dialled && !shutting_down_) {
-      if (!tls_.required()) return redial_without_tls(link);
-      tls_.count(TlsProblem::Kind::plaintext);
-    }
+    if (session->unanswered() && link.side() == Link::Side::dialled && !shutting_down_ &&
+        !tls_.required())
+      return redial_without_tls(link);
   }
   const bool stranger = link.state() != Link::State::established;
   if (stranger && link.side() == Link::Side::accepted) ++counters_.handshakes_failed;

@@ -64,8 +64,9 @@ class Links final : private LinkHost {
   // For new links. The options of dials stay as they are.
   void set_options(const LinkOptions& options) { options_ = options; }
 
-  // Turns TLS on or replaces the credentials, and closes links that they would refuse. Unless TLS
-  // is `required`, plain connections remain possible with peers that lack it.
+  // Turns TLS on or replaces the credentials, and closes links that they would refuse. Without
+  // credentials, only processes of this user on this machine are admitted. Unless proof is
+  // `required`, any peer may make a plain connection.
   void use_tls(std::shared_ptr<const TlsCredentials> credentials, bool required);
   const TlsPolicy& tls() const noexcept { return tls_; }
 
@@ -132,6 +133,7 @@ class Links final : private LinkHost {
   void redialled(PeerEntry& entry, DialResult result);
 
   // Handshakes (links_handshake.cpp)
+  std::optional<std::string> authenticate(const Link& link, const std::string& name);
   std::optional<wire::HelloReject> refusal_of(const Link& link, const wire::Hello& hello) const;
   void answer_check(Link& link, const wire::Hello& hello);
   bool note_refusal(const Link& link, const wire::HelloReject& reject);

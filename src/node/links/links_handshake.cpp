@@ -1,5 +1,7 @@
 // How links are agreed on: who is refused, and which of two links stays.
 
+#include <unistd.h>
+
 #include <canopy/error.hpp>
 
 #include "base/options/option_value.hpp"
@@ -48,9 +50,22 @@ HelloReject unexpected_peer(const std::string& wanted, const std::string& found)
 
 }  // namespace
 
+// Returns why the other side has not proved that it belongs to the cluster under this name.
+std::optional<std::string> Links::authenticate(const Link& link, const std::string& name) {
+  if (tls_.credentials()) {
+    const auto problem = tls_.authenticate(link.tls(), name);
+    return problem ? std::optional(problem->text) : std::nullopt;
+  }
+  if (!tls_.required() || link.other_user() == ::geteuid()) return std::nullopt;
+  return fmt::format(
+      "without a secret, a peer admits only processes of its own user on its own machine, and '{}' "
+      "is not one: give all peers the same --secret-file",
+      name);
+}
+
 void Links::link_hello(Link& link, wire::Hello hello) {
-  if (const auto problem = tls_.authenticate(link.tls(), hello.peer.name))
-    return refuse(link, {RejectCode::wrong_peer, problem->text});
+  if (const auto problem = authenticate(link, hello.peer.name))
+    return refuse(link, {RejectCode::wrong_peer, *problem});
   if (const auto reject = wire::check_version(self_, hello)) return refuse(link, *reject);
   if (hello.check != wire::Check::none && link.side() == Link::Side::accepted)
     return answer_check(link, hello);
@@ -135,9 +150,8 @@ void Links::link_rejected(Link& link, const HelloReject& received) {
   if (reject.code != RejectCode::checked) ++counters_.rejects_received;
   end_handshake(link);
   if (const AddressDial& request = link.use.request; request.done && request.refused) {
-    const auto problem =
-        reject.name.empty() ? std::nullopt : tls_.authenticate(link.tls(), reject.name);
-    if (problem) return greeting_failed(link, errc::unreachable, problem->text);
+    const auto problem = reject.name.empty() ? std::nullopt : authenticate(link, reject.name);
+    if (problem) return greeting_failed(link, errc::unreachable, *problem);
     request.refused(reject);
   }
   if (note_refusal(link, reject))

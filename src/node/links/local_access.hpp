@@ -1,4 +1,4 @@
-// Decides who may use a Unix socket, by the credentials that the kernel recorded at connect().
+// Asks the kernel which user of this machine is at the other end of a socket.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,12 @@ struct LocalClient {
   bool allowed = false;
 };
 
-// Allows this process's user, root, and the members of `group`, whatever the socket file's mode.
+// For a Unix socket. Allows this process's user, root, and the members of `group`, whatever the
+// socket file's mode.
 LocalClient identify_client(int socket, std::optional<gid_t> group);
+
+// The owner of the other end of a TCP connection. There is none unless a process in this network
+// namespace has accepted that end or opened it, and has not closed it yet.
+std::optional<uid_t> user_at_other_end(int socket);
 
 }  // namespace canopy::net

@@ -9,6 +9,7 @@
 namespace canopy::channel {
 
 bool lets_token_join(const wire::AccessList& list, const std::string& token_key) {
+  if (list.join.everybody) return true;
   PublicKey key{};
   if (token_key.size() != key.size()) return false;
   std::ranges::copy(token_key, key.begin());

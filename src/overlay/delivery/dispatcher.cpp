@@ -38,16 +38,15 @@ bool is_request(const channel::PendingBatch& pending, std::uint32_t item) {
 
 // Returns the access list that applies to this member, or null if anybody may get the item. A
 // member of a log's queue group needs the right to join the log, whatever the item's name is.
-const wire::AccessList* list_for(const channel::PendingBatch& pending, std::uint32_t item,
-                                 const interest::Entry& member) {
-  if (!pending.log_lists.empty() && member.targets().literal) {
-    const auto log = pending.log_lists.find(member.targets().hash);
-    if (log != pending.log_lists.end() &&
-        log->first != interest::hash_name(pending.creator, pending.items[item].entry.name))
-      return log->second.get();
-  }
-  const auto list = pending.lists.find(item);
-  return list == pending.lists.end() ? nullptr : list->second.get();
+// The list of the log through which the member gets the item, if that is not the item's own group.
+const wire::AccessList* log_list_for(const channel::PendingBatch& pending, std::uint32_t item,
+                                     const interest::Entry& member) {
+  if (pending.log_lists.empty() || !member.targets().literal) return nullptr;
+  const auto log = pending.log_lists.find(member.targets().hash);
+  if (log == pending.log_lists.end() ||
+      log->first == interest::hash_name(pending.creator, pending.items[item].entry.name))
+    return nullptr;
+  return log->second.get();
 }
 
 }  // namespace
@@ -66,11 +65,14 @@ bool Dispatcher::admits(const Copy& copy, const interest::Entry& member) const {
     const auto own = origins_.find(member.id);
     if (own != origins_.end() && own->second == pending.terms.origin) return false;
   }
-  const wire::AccessList* list = list_for(pending, copy.item, member);
-  if (!list) return true;
-  if (!member.token_only && scribe::grants(list->join, host_.env.peers().id(member.owner)))
-    return true;
-  return channel::lets_token_join(*list, member.token_key());
+  const auto lets_join = [&](const wire::AccessList* list) {
+    return !list ||
+           (!member.token_only && scribe::grants(list->join, host_.env.peers().id(member.owner))) ||
+           channel::lets_token_join(*list, member.token_key());
+  };
+  const auto own = pending.lists.find(copy.item);
+  return (own == pending.lists.end() || lets_join(own->second.get())) &&
+         lets_join(log_list_for(pending, copy.item, member));
 }
 
 void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches) {

@@ -1,5 +1,6 @@
 // The parts of the protocol of durable groups that every node has, and the connections between
-// them. The transport also carries the calls of a census and of catalogs. Not thread-safe.
+// them. The transport also carries the calls of a census, of catalogs and of names. Not
+// thread-safe.
 #pragma once
 
 #include "overlay/durable/appender.hpp"
@@ -19,6 +20,8 @@ struct Parts {
     const bool is_census = call.kind() >= Call::LIST_GROUPS && call.kind() <= Call::REPORT_TRAFFIC;
     if (call.kind() == Call::SYNC_CATALOG) {
       serve_catalog(from, std::move(call), done);
+    } else if (call.kind() == Call::SYNC_NAMES) {
+      serve_names(from, std::move(call), done);
     } else if (is_census) {
       answer_census(from, std::move(call), done);
     } else {
@@ -34,6 +37,7 @@ struct Parts {
   const calls::Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
   calls::Transport::Serve answer_census = serve_log;  // The node replaces this default.
   calls::Transport::Serve serve_catalog = serve_log;  // The peer replaces this default.
+  calls::Transport::Serve serve_names = serve_log;    // The peer replaces this default.
   calls::Transport transport{host.env, host.self, host.is_stopping, link_lane_of,
                              std::bind_front(&Parts::serve, this)};
   Client client{host, transport};

@@ -15,6 +15,7 @@ class Server {
 
   // An empty `storage` withdraws the gateway. Gateways that share one have the same `store`.
   void set_storage(Storage storage, std::uint64_t store = 0, bool in_application = false);
+  bool has_storage() const noexcept { return static_cast<bool>(storage_); }
   // Lists this peer among the gateways from now on, even without storage.
   void announce_bridge();
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done);

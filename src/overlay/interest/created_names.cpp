@@ -16,9 +16,9 @@ std::tuple<std::uint32_t, std::uint32_t, std::uint32_t> record_rank(const NameRe
 std::uint64_t record_hash(const NameRecord& record) noexcept {
   const std::uint64_t generations =
       std::uint64_t{record.generation} << 32 | record.deleted_generation;
-  const std::uint64_t definition = std::uint64_t{record.list_mark} << 32 |
-                                   std::uint64_t{record.revision} << 3 |
-                                   std::uint64_t{record.mode} << 1 | record.restricted;
+  const std::uint64_t definition =
+      std::uint64_t{record.list_mark} << 32 | std::uint64_t{record.revision} << 4 |
+      std::uint64_t{record.unconfirmed} << 3 | std::uint64_t{record.mode} << 1 | record.restricted;
   return mix64(record.key.id ^ mix64(generations ^ mix64(definition)));
 }
 
@@ -38,7 +38,9 @@ NameRecord merged(const NameRecord& a, const NameRecord& b) noexcept {
     const bool counts = both.exists() ? one->generation > both.deleted_generation : !one->exists();
     if (!counts) continue;
     both.restricted |= one->restricted;
+    if (record_rank(*one) == record_rank(both)) both.unconfirmed &= one->unconfirmed;
     if (!is_later(*one, both)) continue;
+    both.unconfirmed = one->unconfirmed;
     both.revision = one->revision;
     both.mode = one->mode;
     both.list_mark = one->list_mark;
@@ -63,12 +65,22 @@ const NameRecord* CreatedNames::find(const NameKey& key) const {
   return found != all.end() && found->key == key ? &*found : nullptr;
 }
 
-bool CreatedNames::protects(std::uint64_t hash) const {
+std::span<const NameRecord> CreatedNames::with_hash(std::uint64_t hash) const {
   const auto all = records(bucket_of(hash));
-  for (auto next = std::ranges::lower_bound(all, NameKey{hash}, {}, &NameRecord::key);
-       next != all.end() && next->key.hash == hash; ++next)
-    if (next->is_protected()) return true;
-  return false;
+  const auto first = std::ranges::lower_bound(all, NameKey{hash}, {}, &NameRecord::key);
+  return {first, std::find_if(first, all.end(),
+                              [hash](const NameRecord& next) { return next.key.hash != hash; })};
+}
+
+bool CreatedNames::protects(std::uint64_t hash) const {
+  return std::ranges::any_of(with_hash(hash), &NameRecord::is_protected);
+}
+
+std::uint64_t CreatedNames::restriction_of(std::uint64_t hash) const {
+  std::uint64_t mark = 0;
+  for (const NameRecord& record : with_hash(hash))
+    if (record.restricted != 0) mark = mix64(mark ^ record_hash(record)) | 1U;
+  return mark;
 }
 
 // Adds the record to the sums if `sign` is 1, and removes it if `sign` is -1.

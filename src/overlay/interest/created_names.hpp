@@ -32,9 +32,12 @@ struct NameRecord {
   std::uint32_t list_mark = 0;
   // For an existing name, this counts its changes. For a deleted one, it is the time of the
   // deletion in minutes.
-  std::uint32_t revision : 29 = 0;
-  std::uint32_t mode : 2 = 0;        // This is a wire::GroupMode.
-  std::uint32_t restricted : 1 = 0;  // The group is restricted, or has been in this generation.
+  std::uint32_t revision : 28 = 0;
+  // Some daemon may still lack this revision (peer/names/name_sync.hpp).
+  std::uint32_t unconfirmed : 1 = 0;
+  std::uint32_t mode : 2 = 0;  // This is a wire::GroupMode.
+  // The group is restricted, has been in this generation, or was when it was deleted.
+  std::uint32_t restricted : 1 = 0;
 
   bool exists() const noexcept { return generation > deleted_generation; }
   // Whether the name must not be used without its definition.
@@ -63,6 +66,9 @@ class CreatedNames {
   const NameRecord* find(const NameKey& key) const;
   // Whether any name with this hash is NameRecord::is_protected().
   bool protects(std::uint64_t hash) const;
+  // Returns 0 unless a name with this hash is NameRecord::restricted. The value changes with its
+  // access list.
+  std::uint64_t restriction_of(std::uint64_t hash) const;
   bool protects_any() const noexcept { return protected_ != 0; }
   // Returns whether the table has changed.
   bool merge(const NameRecord& record);
@@ -79,6 +85,7 @@ class CreatedNames {
     std::uint64_t sum = 0;
   };
 
+  std::span<const NameRecord> with_hash(std::uint64_t hash) const;
   void count(Bucket& bucket, const NameRecord& record, int sign) noexcept;
   void forget_oldest_deletion(Bucket& bucket);
 

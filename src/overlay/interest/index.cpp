@@ -175,17 +175,8 @@ bool Index::merge_record(const NameRecord& record) {
   return records_.merge(record);
 }
 
-bool Index::is_closed(std::string_view creator, std::string_view name) const {
-  if (closed_.empty() || creator.starts_with("$canopy-") || hides(creator, name) ||
-      is_any_inbox(name))
-    return false;
-  return std::ranges::any_of(
-      closed_, [name](const std::string& pattern) { return pattern_matches(pattern, name); });
-}
-
 bool Index::is_protected(std::string_view creator, std::string_view name) const {
-  return (records_.protects_any() && records_.protects(hash_name(creator, name))) ||
-         is_closed(creator, name);
+  return records_.protects_any() && records_.protects(hash_name(creator, name));
 }
 
 void Index::set_state(State state) {

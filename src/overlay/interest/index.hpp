@@ -111,10 +111,6 @@ class Index {
   // Returns whether the record has changed anything.
   bool merge_record(const NameRecord& record);
   const CreatedNames& created_names() const noexcept { return records_; }
-  // Names that match these patterns need a definition. Call it before another thread uses the
-  // index.
-  void close_names(std::vector<std::string> patterns) { closed_ = std::move(patterns); }
-  bool is_closed(std::string_view creator, std::string_view name) const;
   // Whether the name's root must see its messages, even if the table has lost the group's entries.
   bool is_protected(std::string_view creator, std::string_view name) const;
 
@@ -200,7 +196,6 @@ class Index {
   boost::unordered_flat_set<std::unique_ptr<TrieNode>, EdgeTraits, EdgeTraits> nodes_;
   boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
   CreatedNames records_;
-  std::vector<std::string> closed_;
   wire::GroupName hidden_;
   std::size_t created_ = 0;
   std::size_t restricted_ = 0;

@@ -5,6 +5,7 @@
 
 #include "overlay/interest/table.hpp"
 #include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 #include "overlay/wire/durable_messages.hpp"
 
 namespace canopy::interest {
@@ -15,11 +16,11 @@ constexpr std::size_t replaced_records_min = 4096;
 // Even a clock that is far ahead must leave room for later generations.
 constexpr std::int64_t clock_seconds_max = 0xf000'0000;
 
-NameKey key_of(const Id& group, const wire::GroupName& name) {
+NameKey record_key(const Id& group, const wire::GroupName& name) {
   return {hash_name(name.creator, name.name), group.high64()};
 }
 
-NameKey key_of(const wire::GroupState& state) { return key_of(state.group, state.name); }
+NameKey record_key(const wire::GroupState& state) { return record_key(state.group, state.name); }
 
 std::uint32_t seconds_of(WallTime time) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
@@ -31,13 +32,33 @@ bool is_rebuilt_log(const wire::GroupState& state) {
   return state.mode == wire::GroupMode::durable && state.first_store == 0;
 }
 
+std::size_t entries_in(const pb::Names& chunk) {
+  return static_cast<std::size_t>(chunk.records_size() + chunk.sync_state().expected_peers_size()) +
+         (chunk.has_sync_state() ? 1 : 0);
+}
+
 NameRecord read_record(const pb::NameRecord& entry) {
-  return {{entry.hash(), entry.id()},  entry.generation(), entry.deleted_generation(),
-          entry.list_mark(),           entry.revision(),   entry.mode(),
+  return {{entry.hash(), entry.id()},
+          entry.generation(),
+          entry.deleted_generation(),
+          entry.list_mark(),
+          entry.revision(),
+          entry.unconfirmed() ? 1U : 0U,
+          entry.mode(),
           entry.restricted() ? 1U : 0U};
 }
 
 }  // namespace
+
+bool has_later_record(const pb::Names& a, const pb::Names& b) {
+  for (int i = 0; i < std::min(a.records_size(), b.records_size()); ++i) {
+    const NameRecord known = read_record(b.records(i));
+    NameRecord both = merged(known, read_record(a.records(i)));
+    both.unconfirmed = known.unconfirmed;
+    if (both != known) return true;
+  }
+  return false;
+}
 
 NameRecords::~NameRecords() {
   for (const auto& [key, log] : logs_)
@@ -47,7 +68,7 @@ NameRecords::~NameRecords() {
 // --- Judging and recording states ---
 
 scribe::NameHistory NameRecords::history_of(const wire::GroupState& state) const {
-  const NameKey key = key_of(state);
+  const NameKey key = record_key(state);
   scribe::NameHistory history;
   if (const NameRecord* record = names().find(key)) {
     history.generation = record->generation;
@@ -67,7 +88,7 @@ scribe::NameHistory NameRecords::history_of(const wire::GroupState& state) const
 
 scribe::Validity NameRecords::validity_of(const wire::GroupState& state) const {
   using enum scribe::Validity;
-  const NameRecord* record = names().size() == 0 ? nullptr : names().find(key_of(state));
+  const NameRecord* record = names().size() == 0 ? nullptr : names().find(record_key(state));
   if (!record) return valid;
   // A state from a tree has no generation, and a stored one may lack it too. It cannot be compared
   // with the record's, so it is trusted.
@@ -89,7 +110,7 @@ std::string_view NameRecords::subjects_of(const NameKey& key) const {
 
 bool NameRecords::is_recorded(const wire::GroupState& state) const {
   if (state.generation == 0) return true;
-  const NameRecord* record = names().find(key_of(state));
+  const NameRecord* record = names().find(record_key(state));
   if (record && state.generation <= record->deleted_generation) return true;
   if (!record || state.deleted() || state.generation > record->generation) return false;
   return record->mode == static_cast<std::uint32_t>(state.mode) &&
@@ -98,12 +119,14 @@ bool NameRecords::is_recorded(const wire::GroupState& state) const {
 }
 
 void NameRecords::record(const wire::GroupState& state, const std::function<void()>& done) {
-  const NameKey key = key_of(state);
+  const NameKey key = record_key(state);
   NameRecord record{key, state.generation, state.deleted_generation};
   if (state.deleted()) {
     record.deleted_generation = state.generation;
     record.revision = seconds_of(hooks_.wall_now()) / 60;
+    record.restricted = state.access ? 0 : 1;  // Only the tombstone of an open group has a list.
   } else {
+    record.unconfirmed = 1;
     const NameRecord* before = names().find(key);
     record.revision = before && before->exists() ? before->revision + 1 : 1;
     record.list_mark = scribe::short_mark(scribe::mark_of(state.access));
@@ -118,11 +141,24 @@ void NameRecords::record(const wire::GroupState& state, const std::function<void
     entry.set_creator(state.subjects.empty() ? "" : state.name.creator);
     entry.set_subjects(std::string(state.subjects.view()));
   }
-  take(one);
+  spread(one, done);
+}
+
+NameKey NameRecords::key_of(const wire::GroupName& name) {
+  return record_key(scribe::group_id(name, Id::bits), name);
+}
+
+void NameRecords::add_record(const NameKey& key, pb::Names& to) const {
+  const NameRecord* record = names().find(key);
+  write(record ? *record : NameRecord{key}, *to.add_records());
+}
+
+void NameRecords::spread(const pb::Names& records, const std::function<void()>& done) {
+  take(records);
   if (unsent_.empty() || unsent_.back().bytes >= update_bytes_max) unsent_.emplace_back();
   Unsent& unsent = unsent_.back();
-  unsent.bytes += entry.ByteSizeLong();
-  *unsent.names.add_records() = std::move(entry);
+  unsent.bytes += records.ByteSizeLong();
+  unsent.names.MergeFrom(records);
   if (done) unsent.waiters.push_back(done);
   host_.env.wake_after({});
 }
@@ -157,7 +193,8 @@ void NameRecords::read_seal(const pb::NameRecord& entry) {
 }
 
 bool NameRecords::is_durable(const Id& group, const wire::GroupName& name) const {
-  const NameRecord* record = names().protects_any() ? names().find(key_of(group, name)) : nullptr;
+  const NameRecord* record =
+      names().protects_any() ? names().find(record_key(group, name)) : nullptr;
   return record && record->exists() &&
          record->mode == static_cast<std::uint32_t>(wire::GroupMode::durable);
 }
@@ -227,24 +264,34 @@ bool NameRecords::take(const pb::Names& given) {
   }
   if (news.records().empty()) return false;
   if (compare_at_ == never) compare_at_ = host_.env.wake_after(host_.config.child_expiry);
-  if (!host_.config.keeps_states) return true;
-  saved_ += static_cast<std::size_t>(news.records_size());
-  if (saved_ > 2 * size() + replaced_records_min) {
-    save_all();
-  } else {
-    hooks_.keep({news.SerializeAsString()}, false);
-  }
+  append(news);
   return true;
 }
 
 // --- The disk ---
 
+void NameRecords::append(const pb::Names& chunk) {
+  if (!host_.config.keeps_states) return;
+  saved_ += entries_in(chunk);
+  if (saved_ > 2 * size() + replaced_records_min) {
+    save_all();
+  } else {
+    hooks_.keep({chunk.SerializeAsString()}, false);
+  }
+}
+
+void NameRecords::save_sync_state(pb::SyncState state) {
+  *disk_only_.mutable_sync_state() = std::move(state);
+  append(disk_only_);
+}
+
 void NameRecords::restore(std::string_view chunk) {
   pb::Names stored;
   if (!stored.ParseFromArray(chunk.data(), static_cast<int>(chunk.size()))) return;
   for (const pb::NameRecord& entry : stored.records()) merge(entry, Source::disk);
-  saved_ += static_cast<std::size_t>(stored.records_size());
-  compare_at_ = host_.env.now() + host_.config.child_expiry;
+  if (stored.has_sync_state()) *disk_only_.mutable_sync_state() = stored.sync_state();
+  saved_ += entries_in(stored);
+  if (size() != 0) compare_at_ = host_.env.now() + host_.config.child_expiry;
 }
 
 void NameRecords::save_all() {
@@ -252,6 +299,7 @@ void NameRecords::save_all() {
   std::iota(all.begin(), all.end(), 0);
   std::vector<std::string> chunks;
   for_each_chunk(all, [&](const pb::Names& chunk) { chunks.push_back(chunk.SerializeAsString()); });
+  chunks.push_back(disk_only_.SerializeAsString());
   saved_ = size();
   hooks_.keep(chunks, true);
 }
@@ -263,6 +311,7 @@ void NameRecords::write(const NameRecord& record, pb::NameRecord& to) const {
   to.set_deleted_generation(record.deleted_generation);
   to.set_list_mark(record.list_mark);
   to.set_revision(record.revision);
+  to.set_unconfirmed(record.unconfirmed != 0);
   to.set_mode(record.mode);
   to.set_restricted(record.restricted != 0);
   write_seal(to);
@@ -362,13 +411,17 @@ bool NameRecords::on_frame(PeerRef from, const pb::Frame& frame) {
   return true;
 }
 
+void NameRecords::compare_with(PeerRef peer) const {
+  pb::Frame frame;
+  frame.set_names_digest(names().digest());
+  host_.send(peer, frame);
+}
+
 void NameRecords::compare_with_neighbors() const {
   const std::optional<scribe::GroupView> tree = host_.scribe.view(table_group_id());
   if (!tree) return;
-  pb::Frame frame;
-  frame.set_names_digest(names().digest());
-  if (tree->parent) host_.send(tree->parent, frame);
-  for (const PeerRef child : tree->children) host_.send(child, frame);
+  if (tree->parent) compare_with(tree->parent);
+  for (const PeerRef child : tree->children) compare_with(child);
 }
 
 void NameRecords::tick() {

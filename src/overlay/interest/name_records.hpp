@@ -14,6 +14,9 @@
 
 namespace canopy::interest {
 
+// Whether any record of `a` has a change that the one at the same place in `b` lacks.
+bool has_later_record(const pb::Names& a, const pb::Names& b);
+
 class NameRecords {
  public:
   struct Hooks {
@@ -39,8 +42,11 @@ class NameRecords {
   void restore(std::string_view chunk);
   // Replaces what the disk has, as after a failure to write.
   void save_all();
+  // The file also holds this state for peer::NameSync.
+  const pb::SyncState& sync_state() const noexcept { return disk_only_.sync_state(); }
+  void save_sync_state(pb::SyncState state);
 
-  // --- These implement scribe::NameMemory, except for the names that an operator has closed ---
+  // --- These implement scribe::NameMemory ---
   scribe::NameHistory history_of(const wire::GroupState& state) const;
   scribe::Validity validity_of(const wire::GroupState& state) const;
   bool is_recorded(const wire::GroupState& state) const;
@@ -48,7 +54,16 @@ class NameRecords {
   MonoTime sealed_at(const Id& group) const;
   bool is_durable(const Id& group, const wire::GroupName& name) const;
 
+  // --- Confirming changes ---
+  static NameKey key_of(const wire::GroupName& name);
+  // Adds this peer's record. If it has none, the entry has only the key, and take() ignores it.
+  void add_record(const NameKey& key, pb::Names& to) const;
+  // Takes the records, and tells all peers of them. `done` may be empty, and is called later.
+  void spread(const pb::Names& records, const std::function<void()>& done);
+
   // --- Other peers ---
+  // Starts an exchange of the records in which the two peers differ.
+  void compare_with(PeerRef peer) const;
   // Adds the checksum of each bucket that is not empty.
   void describe(pb::NameBuckets& buckets) const;
   // Sends the records that differ from the peer's, and asks for its own.
@@ -59,6 +74,7 @@ class NameRecords {
   bool on_frame(PeerRef from, const pb::Frame& frame);
   void tick();
 
+  const CreatedNames& names() const noexcept { return index_.created_names(); }
   std::size_t size() const noexcept { return names().size(); }
   std::size_t subjects() const noexcept { return subjects_; }
 
@@ -75,7 +91,6 @@ class NameRecords {
     std::vector<std::function<void()>> waiters = {};
   };
 
-  const CreatedNames& names() const noexcept { return index_.created_names(); }
   std::string_view subjects_of(const NameKey& key) const;
   bool merge(const pb::NameRecord& entry, Source source);
   void seal(std::uint64_t id, MonoTime time);
@@ -86,6 +101,7 @@ class NameRecords {
   void for_each_chunk(const std::vector<std::size_t>& buckets,
                       const std::function<void(pb::Names&)>& visit) const;
   void send_buckets(PeerRef to, const std::vector<std::size_t>& buckets) const;
+  void append(const pb::Names& chunk);
   void send_round(Unsent unsent);
   void compare_with_neighbors() const;
 
@@ -101,6 +117,7 @@ class NameRecords {
   // `on_texts_` gets these in the next tick, by when the groups on disk have been restored.
   std::vector<Filter> new_texts_;
   std::vector<Unsent> unsent_;
+  pb::Names disk_only_;  // a chunk that has only the SyncState
   // The number of records on disk, including those that later ones have replaced.
   std::size_t saved_ = 0;
   MonoTime compare_at_ = never;

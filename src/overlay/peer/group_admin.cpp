@@ -4,10 +4,14 @@
 #include <set>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include <canopy/error.hpp>
 #include <canopy/pattern.hpp>
 
 #include "base/error_cause.hpp"
+#include "base/error_text.hpp"
+#include "base/text_reader.hpp"
 #include "overlay/durable/bridge_progress.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
@@ -47,6 +51,45 @@ bool has_access_list(const wire::GroupState& group, const AccessList& wished) {
          (wished.manage == AccessList().manage || grants_the_same(list.manage, wished.manage));
 }
 
+bool restricts_use(const AccessList& list) {
+  return !list.publish.everybody || !list.join.everybody;
+}
+
+// Returns null if a new group may have this name.
+const char* problem_with_new_name(const std::string& name) {
+  if (looks_like_pattern(name))
+    return "a group's name cannot have the wildcard * or > as a segment, because its settings "
+           "would apply to no other name. Create each group, or give a durable one --subjects";
+  if (trim_blanks(name) != name) return "a group's name cannot begin or end with a space";
+  return nullptr;
+}
+
+bool is_demanded(const CreateOptions& options, const char* setting, bool has_default) {
+  return !has_default || std::ranges::count(options.own_settings, setting) != 0;
+}
+
+// Returns the first setting that the caller demands and the group lacks, with its remedy, or null.
+const char* differing_setting(const CreateOptions& options, const wire::GroupState& group,
+                              const std::optional<Retention>& limits) {
+  const CreateOptions usual;
+  const Retention& wanted = options.retention;
+  if (is_demanded(options, "access", options.access == usual.access) &&
+      !has_access_list(group, options.access))
+    return "another access list: change that with `canopy access`";
+  if (is_demanded(options, "flow", options.flow == usual.flow) &&
+      group.ignore_subscribers != (options.flow == FlowPolicy::drop))
+    return "another flow setting: delete the group, and create it again";
+  if (!options.subjects.empty() && group.subjects != encode_subjects(options))
+    return "other subjects, or was created with another token: create another group for them";
+  if (limits && limits->age != wanted.age &&
+      is_demanded(options, "max-age", wanted.age == usual.retention.age))
+    return "another maximum age: change that with `canopy retention`";
+  if (limits && limits->bytes != wanted.bytes &&
+      is_demanded(options, "max-size", wanted.bytes == usual.retention.bytes))
+    return "another maximum size: change that with `canopy retention`";
+  return nullptr;
+}
+
 }  // namespace
 
 void GroupAdmin::add_default_manager(const Key& peer) {
@@ -58,10 +101,8 @@ void GroupAdmin::create(const GroupName& group, GroupMode mode,
                         const std::shared_ptr<Promise<>>& done) {
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
-  create_group(name, {.mode = mode}, nullptr,
-               [done](boost::system::error_code error, const scribe::CreateOutcome&) {
-                 done->complete(error);
-               });
+  begin_create(name, {.mode = mode}, nullptr,
+               [done](auto error, const auto&) { done->complete(error); });
   node_.after_input();
 }
 
@@ -76,53 +117,81 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
       if (wire::grants_of(*to_wire(access)) < wire::grants_max) access.manage.peers.push_back(peer);
   }
   if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
+  if (std::ranges::any_of(options.subjects, [](const std::string& pattern) {
+        return ("." + pattern + ".").find(".#.") != std::string::npos;
+      }))
+    return done->fail(with_text(errc::bad_name, ErrorCause::none,
+                                "# is no wildcard: use * for one segment, and > for the rest"));
   if (!options.subjects.empty() && !interest_.is_table_usable())
     return done->fail(explained(errc::limit, ErrorCause::table_full, "the interest table is full"));
-  const OnCreated complete = [this, name, options, done](boost::system::error_code error,
-                                                         CreateResult result) {
-    if (!error && result.existed) return compare_settings(name, options, result, done);
-    if (!error && options.mode == GroupMode::durable) result.retention = options.retention;
-    done->complete(error, result);
-  };
-  const auto finish = [this, name, subjects = encode_subjects(options), complete](
-                          boost::system::error_code error, const scribe::CreateOutcome& outcome) {
-    const CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
-    if (error || subjects.empty()) return complete(error, result);
-    confirm_subjects(name, subjects, result, complete);
-  };
-  create_group(name, options, to_wire(access), finish);
+  begin_create(name, options, to_wire(access),
+               [done](auto error, const CreateResult& result) { done->complete(error, result); });
   node_.after_input();
 }
 
-// The group may have existed without these subjects.
-void GroupAdmin::confirm_subjects(const wire::GroupName& name, const Buffer& subjects,
-                                  CreateResult result, const OnCreated& done) {
+void GroupAdmin::begin_create(const wire::GroupName& name, const CreateOptions& options,
+                              const wire::AccessRef& access, const OnCreated& done) {
+  const interest::NameRecord* record =
+      interest_.names().names().find(interest::NameRecords::key_of(name));
+  if (const char* problem = problem_with_new_name(name.name);
+      problem && !(record && record->exists()))
+    return done(with_text(errc::bad_name, ErrorCause::none, problem), {});
+  const auto defined = [=, this](boost::system::error_code error,
+                                 const scribe::CreateOutcome& outcome) {
+    CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
+    // A repeated create needs no holder that has failed since. Otherwise the census names it.
+    if (error == errc::unconfirmed && !(result.existed && confirmer_.is_confirmed(name)))
+      return after_confirming(name, [=](auto named, const auto&) { done(named, result); })(error,
+                                                                                           {});
+    if (error && error != errc::unconfirmed) return done(error, result);
+    if (result.existed) return compare_settings(name, options, result, done);
+    if (options.mode == GroupMode::durable) result.retention = options.retention;
+    finish_create(name, options, result, done);
+  };
+  const auto define = [=, this](boost::system::error_code error) {
+    if (error) return done(error, {});
+    create_group(name, options, access, defined);
+  };
+  if (options.mode != GroupMode::durable && !restricts_use(options.access)) return define({});
+  confirmer_.require_storage(name, options.mode, define);
+}
+
+void GroupAdmin::compare_settings(const wire::GroupName& name, const CreateOptions& options,
+                                  const CreateResult& created, const OnCreated& done) {
   node_.scribe().look(
-      name, [=, this](boost::system::error_code error, const wire::GroupState& state) mutable {
-        result.subjects_differ = !error && state.subjects != subjects;
-        if (error || result.subjects_differ) return done(error, result);
-        interest_.introduce_log(name, subjects, [=] { done({}, result); });
+      name, [=, this](boost::system::error_code error, const wire::GroupState& group) {
+        if (error) return done(error, created);
+        const auto compare = [=, this](const CreateResult& result) {
+          const char* setting = differing_setting(options, group, result.retention);
+          if (!setting) return finish_create(name, options, result, done);
+          done(with_text(errc::conflict, ErrorCause::none,
+                         fmt::format("the group already exists with {}", setting)),
+               result);
+        };
+        if (options.mode != GroupMode::durable) return compare(created);
+        const auto with_limits = [=](const durable::Answer& answer) {
+          const bool needs_limits =
+              is_demanded(options, "max-age", options.retention.age == Retention().age) ||
+              is_demanded(options, "max-size", options.retention.bytes == Retention().bytes);
+          if (answer.error() == 0)
+            return compare({true, created.mode, retention_of(answer.head())});
+          needs_limits ? done(durable::error_code_of(answer), created) : compare(created);
+        };
+        logs_.call(durable::make_call(durable::Call::GET_RETENTION, name), with_limits);
       });
   node_.after_input();
 }
 
-// The create has succeeded already, so a setting that cannot be read only counts as different.
-void GroupAdmin::compare_settings(const wire::GroupName& name, const CreateOptions& options,
-                                  const CreateResult& created,
-                                  const std::shared_ptr<Promise<CreateResult>>& done) {
-  node_.scribe().look(name, [=, this](boost::system::error_code error,
-                                      const wire::GroupState& group) {
-    CreateResult result = created;
-    result.access_differs = error || !has_access_list(group, options.access);
-    result.flow_differs = error || group.ignore_subscribers != (options.flow == FlowPolicy::drop);
-    if (options.mode != GroupMode::durable) return done->complete({}, result);
-    const auto compare = [=](const durable::Answer& answer) mutable {
-      if (answer.error() == 0) result.retention = retention_of(answer.head());
-      result.retention_differs = result.retention != options.retention;
-      done->complete({}, result);
-    };
-    logs_.call(durable::make_call(durable::Call::GET_RETENTION, name), compare);
-  });
+// An open, best-effort group works like a name that nobody has created, so nothing can bypass it.
+void GroupAdmin::finish_create(const wire::GroupName& name, const CreateOptions& options,
+                               const CreateResult& result, const OnCreated& done) {
+  const auto confirm = [=, this] {
+    const bool is_open = options.mode <= GroupMode::best_effort && !restricts_use(options.access);
+    if (is_open || (result.existed && confirmer_.is_confirmed(name))) return done({}, result);
+    confirmer_.confirm(name, [=](boost::system::error_code error) { done(error, result); });
+  };
+  if (options.subjects.empty()) return confirm();
+  interest_.introduce_log(name, encode_subjects(options), confirm);
   node_.after_input();
 }
 
@@ -171,8 +240,14 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
   if (offline_.is_offline()) return done->fail(errc::unreachable);
-  node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
-                            after_rematching(name, to_wire(access), after_storing(tells(done))));
+  const auto change = [=, this](boost::system::error_code error) {
+    if (error) return done->complete(error, {});
+    const scribe::StateCompletion finish = after_storing(after_confirming(name, tells(done)));
+    node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
+                              after_rematching(name, to_wire(access), finish));
+  };
+  restricts_use(access) ? confirmer_.require_storage(name, GroupMode::best_effort, change)
+                        : change({});
   node_.after_input();
 }
 
@@ -185,7 +260,12 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
                                                  boost::system::error_code obstacle) {
     if (obstacle) return done->complete(obstacle);
     if (node_.refuse(done, &name) || !done->commit()) return;
-    const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
+    const scribe::StateCompletion complete = [done](auto error, const auto&) {
+      done->complete(error);
+    };
+    // Deleting a restricted group revokes all of its rights.
+    const auto finish = after_storing(
+        scribe::is_restricted(before.access) ? after_confirming(name, complete) : complete);
     node_.scribe().remove(name, token_key(secret),
                           [before, finish](auto error, const auto&) { finish(error, before); });
   };
@@ -221,6 +301,15 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
   call.set_age_ms_max(static_cast<std::uint64_t>(options.retention.age.count()));
   call.set_bytes_max(options.retention.bytes);
   logs_.create(std::move(call), define, done);
+}
+
+scribe::StateCompletion GroupAdmin::after_confirming(const wire::GroupName& name,
+                                                     const scribe::StateCompletion& done) {
+  return [=, this](boost::system::error_code error, const wire::GroupState& state) {
+    if (error && error != errc::unconfirmed) return done(error, state);
+    confirmer_.confirm(
+        name, [=](boost::system::error_code named) { done(named ? named : error, state); });
+  };
 }
 
 scribe::StateCompletion GroupAdmin::after_storing(const scribe::StateCompletion& done) {

@@ -6,6 +6,7 @@
 
 #include "overlay/delivery/parts.hpp"
 #include "overlay/durable/client.hpp"
+#include "overlay/peer/names/confirmer.hpp"
 #include "overlay/peer/offline_hold.hpp"
 #include "overlay/scribe/common/access.hpp"
 
@@ -14,8 +15,8 @@ namespace canopy::node {
 class GroupAdmin {
  public:
   GroupAdmin(const OperationContext& node, delivery::Parts& interest, durable::Client& logs,
-             const OfflineHold& offline)
-      : node_(node), interest_(interest), logs_(logs), offline_(offline) {}
+             const OfflineHold& offline, peer::Confirmer& confirmer)
+      : node_(node), interest_(interest), logs_(logs), offline_(offline), confirmer_(confirmer) {}
 
   void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Promise<>>& done);
   void create(const GroupName& group, const CreateOptions& options,
@@ -48,14 +49,20 @@ class GroupAdmin {
   }
   // Wraps the completion of a change, so that a durable group's gateway learns of it first.
   scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
+  // Wraps the completion of a change, so that it succeeds only once every daemon has the change.
+  scribe::StateCompletion after_confirming(const wire::GroupName& name,
+                                           const scribe::StateCompletion& done);
+
+  // These are the steps of a create, in their order.
+  using OnCreated = std::function<void(boost::system::error_code, CreateResult)>;
+  void begin_create(const wire::GroupName& name, const CreateOptions& options,
+                    const wire::AccessRef& access, const OnCreated& done);
   void create_group(const wire::GroupName& name, const CreateOptions& options,
                     const wire::AccessRef& access, const scribe::CreateCompletion& done);
-  using OnCreated = std::function<void(boost::system::error_code, CreateResult)>;
-  void confirm_subjects(const wire::GroupName& name, const Buffer& subjects, CreateResult result,
-                        const OnCreated& done);
   void compare_settings(const wire::GroupName& name, const CreateOptions& options,
-                        const CreateResult& created,
-                        const std::shared_ptr<Promise<CreateResult>>& done);
+                        const CreateResult& created, const OnCreated& done);
+  void finish_create(const wire::GroupName& name, const CreateOptions& options,
+                     const CreateResult& result, const OnCreated& done);
   // Returns a completion that converts the group's state to its public definition.
   scribe::StateCompletion tells(const std::shared_ptr<Promise<GroupDefinition>>& done) const;
 
@@ -63,6 +70,7 @@ class GroupAdmin {
   delivery::Parts& interest_;
   durable::Client& logs_;
   const OfflineHold& offline_;
+  peer::Confirmer& confirmer_;
   std::vector<Key> default_managers_;
 };
 

@@ -85,7 +85,9 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
   offline_.hold(batch.body.size(), timeout, [=, this](errc error) {
     if (error == errc{}) return send(name, batch, offset, options, observer, labels);
     break_chain(options.chain);
-    done->report({offset, batch.count, error});
+    const bool lacks_changes = error == errc::timed_out && !offline_.is_current();
+    done->report({offset, batch.count,
+                  explained(error, lacks_changes ? ErrorCause::out_of_reach : ErrorCause::none)});
   });
 }
 

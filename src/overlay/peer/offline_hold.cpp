@@ -15,6 +15,11 @@ void OfflineHold::after_input() {
   if (is_offline()) merged_at_ = node_.host.now() + 2 * node_.scribe().config().heartbeat_interval;
 }
 
+void OfflineHold::set_current() {
+  is_current_ = true;
+  release();
+}
+
 bool OfflineHold::is_offline() const {
   const pastry::Pastry& ring = node_.peer.pastry();
   return applies_ && ring.leaf_set().empty() && ring.counters().evictions != evictions_;

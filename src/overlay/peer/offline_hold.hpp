@@ -2,7 +2,8 @@
 // alone knows ends with it. Its publishes and their outcomes wait here, in order, until the ring is
 // back. A node that founded its ring, or whose last peer said goodbye, is never offline.
 //
-// Publishes also wait here while the bridges of a starting gateway join their groups.
+// Publishes also wait here until the peer is current (names/name_sync.hpp), and while the bridges
+// of a starting gateway join their groups.
 // For the overlay's thread.
 #pragma once
 
@@ -25,6 +26,9 @@ class OfflineHold {
   // Whether the node is transient, and has lost its last peer by eviction.
   bool is_offline() const;
 
+  void set_current();
+  bool is_current() const noexcept { return is_current_; }
+
   // Whether a new publish must be held. It must also wait behind earlier ones, to keep the order.
   bool is_holding() const { return !held_.empty() || must_wait(); }
   // Holds publishes until resume(), but no longer than `time_max` from the first one.
@@ -41,7 +45,9 @@ class OfflineHold {
     Task task;
   };
 
-  bool must_wait() const { return pause_max_ != Duration() || (applies_ && is_unsettled()); }
+  bool must_wait() const {
+    return !is_current_ || pause_max_ != Duration() || (applies_ && is_unsettled());
+  }
   bool is_unsettled() const;
   void release();
   void review();
@@ -50,6 +56,7 @@ class OfflineHold {
 
   const OperationContext& node_;
   bool applies_ = false;  // The node is transient, and had peers when it became active.
+  bool is_current_ = false;
   bool is_review_scheduled_ = false;
   std::uint64_t evictions_ = 0;  // Pastry's counter when this node last had a peer
   MonoTime merged_at_ = {};      // After an outage, the rings are taken to have merged by then.

@@ -24,7 +24,7 @@ struct OperationContext {
   peer::Host& host;
   // Calls Peer::after_input(). An operation must call it after it has used the protocols.
   std::function<void()> after_input;
-  // Whether the name's state would be scribe::Validity::closed.
+  // Whether the name is restricted and this peer is in a minority, so that it admits nobody new.
   std::function<bool(const wire::GroupName&)> is_closed;
 
   scribe::Scribe& scribe() const { return peer.scribe(); }

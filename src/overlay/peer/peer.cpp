@@ -30,7 +30,6 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
                 {[&host] { return host.wall_now(); }, std::bind_front(&Host::keep_names, &host)}) {
   durable_.serve_catalog = std::bind_front(&CatalogReplicas::serve, &catalogs_);
   index->hide({std::string(placement_group_name), options.cluster});
-  index->close_names(options.closed_names);
 }
 
 void Peer::depart(const std::function<void()>& leaving) {
@@ -38,6 +37,7 @@ void Peer::depart(const std::function<void()>& leaving) {
   state_ = NodeState::departing;
   if (!was_active) return;
   offline_.shut_down();
+  name_sync_.depart();
   const Duration time_max = context_.options.departure_time_max * 3 / 5;
   const MonoTime began = host_.now();
   // The steps are defined from the last to the first. The peer hands back work, interrupts the
@@ -107,6 +107,7 @@ void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime dea
                 [this, leaving, deadline] { leave_when_drained(leaving, deadline); });
   } else {
     leaving();
+    name_sync_.say_goodbye();
     interest_.depart();
     overlay_.depart();
   }
@@ -154,6 +155,7 @@ void Peer::after_input() {
     host_.activated();
     interest_.start();
   }
+  name_sync_.after_input();
   offline_.after_input();
   host_.input_handled();
 }
@@ -220,22 +222,19 @@ scribe::RingStanding Peer::ring_standing() {
 }
 
 bool Peer::is_closed(const wire::GroupName& name) {
-  return interest_.index().is_closed(name.creator, name.name) &&
-         ring_standing().rights_may_be_stale();
+  const interest::CreatedNames& names = interest_.names().names();
+  return names.protects_any() &&
+         names.restriction_of(interest::hash_name(name.creator, name.name)) != 0 &&
+         ring_standing().is_minority();
 }
 
-// The name's record decides, but a name that the operator has closed is judged more strictly.
+// Gateways need their own group before any user's, and it is never restricted.
 scribe::Validity Peer::validity_of(const wire::GroupState& state) {
-  using enum scribe::Validity;
   const scribe::Validity by_record = interest_.names().validity_of(state);
-  if (by_record == obsolete || state.deleted() ||
-      !interest_.index().is_closed(state.name.creator, state.name.name))
+  if (name_sync_.is_current() || name_sync_.is_catching_up() ||
+      by_record == scribe::Validity::obsolete || state.name.name == placement_group_name)
     return by_record;
-  if (ring_standing().rights_may_be_stale()) return closed;
-  // The tree of an ordered group that has no access list does not know that it was created.
-  const bool is_defined = state.created || state.mode != wire::GroupMode::best_effort ||
-                          interest_.is_log_subject(state.name);
-  return by_record == valid && !is_defined ? undefined : by_record;
+  return scribe::Validity::unknown;
 }
 
 // --- scribe::Events ---

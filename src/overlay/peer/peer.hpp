@@ -50,6 +50,7 @@ class Peer final : private scribe::Events {
   scribe::Scribe& scribe() noexcept { return overlay_.scribe(); }
   delivery::Parts& interest() noexcept { return interest_; }
   durable::Parts& durable() noexcept { return durable_; }
+  NameSync& name_sync() noexcept { return name_sync_; }
   CatalogReplicas& catalogs() noexcept { return catalogs_; }
   node::Memberships& memberships() noexcept { return memberships_; }
 
@@ -141,7 +142,9 @@ class Peer final : private scribe::Events {
   void superseded(PeerRef by) override { host_.superseded(by); }
 
   // scribe::NameMemory
-  bool knows_created_names() override { return interest_.is_loaded(); }
+  bool knows_created_names() override {
+    return interest_.is_loaded() && !name_sync_.is_catching_up();
+  }
   scribe::NameHistory history_of(const wire::GroupState& state) override {
     return interest_.names().history_of(state);
   }
@@ -181,7 +184,9 @@ class Peer final : private scribe::Events {
   node::PatternSubscriptions patterns_{scribe(), interest_, memberships_};
   node::QueueMembers queue_members_{interest_, memberships_};
   node::OfflineHold offline_{context_};
-  node::GroupAdmin admin_{context_, interest_, durable_.client, offline_};
+  NameSync name_sync_{context_, interest_, durable_, [this] { offline_.set_current(); }};
+  Confirmer confirmer_{name_sync_, interest_.names()};
+  node::GroupAdmin admin_{context_, interest_, durable_.client, offline_, confirmer_};
   node::Messaging messaging_{context_,       memberships_, patterns_,
                              queue_members_, interest_,    offline_};
   LogRate lagging_log_;

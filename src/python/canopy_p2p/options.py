@@ -136,7 +136,8 @@ class NodeOptions(ClientOptions, total=False):
     tls_certificate: File
     tls_key: File
     tls_crl: File
-    tls_mode: Text
+    secret_file: File
+    allow_any_peer: Flag
     flow: Text
     flow_min_bytes: Number
     flow_budget: Number
@@ -147,7 +148,6 @@ class NodeOptions(ClientOptions, total=False):
     sole_publisher_routes: Flag
     group_creators: Texts
     group_operators: Texts
-    closed_names: Texts
     digit_bits: Number
     leaf_set: Number
     pastry_heartbeat: Duration
@@ -155,8 +155,6 @@ class NodeOptions(ClientOptions, total=False):
     pastry_probe_timeout: Duration
     pastry_probe_retries: Number
     pastry_probes_per_second: Number
-    pastry_entry_probe_min: Duration
-    pastry_entry_probe_max: Duration
     scribe_heartbeat: Duration
     scribe_heartbeats_missed: Number
     scribe_child_refresh: Duration
@@ -202,7 +200,7 @@ class GatewayOptions(TypedDict, total=False):
     storage_lease: Duration
     storage_forward_only: Flag
     queue_scope: Text
-    gateway_secret_file: File
+    storage_encrypted: Flag
     limit_connections: Number
     limit_request: Number
     limit_requests_arriving: Number

@@ -18,8 +18,6 @@ namespace {
 
 constexpr std::size_t model_findings_max = 10;
 constexpr std::size_t comparisons_at_once = 500;
-// The manual gives a log's gateway this long to apply a changed access list.
-constexpr Duration log_access_delay = 2s;
 
 GroupMode modelled_mode(std::size_t group) {
   return group % 2 == 0 ? GroupMode::ordered : GroupMode::best_effort;
@@ -42,23 +40,16 @@ GroupModel::GroupModel(PeerCluster& cluster, std::size_t groups)
 
 bool GroupModel::begin_change(NodeIndex node, std::size_t group) {
   if (groups_[group].attempted || groups_[group].caller != no_node) return false;
-  if (may_be_outdated(node, group)) return false;
   groups_[group].caller = node;
   return true;
 }
 
 void GroupModel::end_change(std::size_t group, boost::system::error_code error) {
   Group& model = groups_[group];
-  const NodeIndex caller = std::exchange(model.caller, no_node);
+  model.caller = no_node;
   if (error == errc::no_such_group && is_whole_) report(group, "has vanished before a change");
-  if (error || may_be_outdated(caller, group)) return;
-  Change& change = model.changes.back();
-  const bool changes_log = model.acknowledged != 0 && change.version.mode == GroupMode::durable;
-  change.in_force_at = cluster_.now() + (changes_log ? log_access_delay : 0s);
-  for (NodeIndex node = 0; node < together_since_.size(); ++node) {
-    if (together_since_[caller][node] > change.begun_at - learning_time && node != caller)
-      change.missed_by.insert(node);
-  }
+  if (error) return;
+  model.changes.back().in_force_at = cluster_.now();
   model.acknowledged = *std::exchange(model.attempted, std::nullopt);
   model.was_created = true;
   ++acknowledged_;
@@ -85,8 +76,7 @@ CreateOptions GroupModel::attempt(NodeIndex node, std::size_t group,
   if (next.has_subjects) options.subjects = {name_of(group) + ".*"};
   model.mode = next.mode;
   model.attempted = revision_in(options.access.join.tokens);
-  model.changes.push_back(
-      {.version = next, .begun_at = cluster_.now(), .revokes = !before.token.empty()});
+  model.changes.push_back({.version = next, .begun_at = cluster_.now()});
   return options;
 }
 
@@ -117,14 +107,14 @@ void GroupModel::remove(NodeIndex node, std::size_t group) {
 
 void GroupModel::create_as_stranger(NodeIndex node, std::size_t group) {
   if (version(group).token.empty() || !begin_change(node, group)) return;
-  const auto done = [=, this](auto error, const CreateResult& result) {
+  const auto done = [=, this](auto error, const CreateResult&) {
     groups_[group].caller = no_node;
-    if (!error && !result.access_differs && !may_be_outdated(node, group))
-      report(group, fmt::format("was opened by a stranger's create on node {}", node));
+    if (!error) report(group, fmt::format("was opened by a stranger's create on node {}", node));
   };
-  cluster_.peer(node).admin().create({name_of(group), {}},
-                                     {.mode = groups_[group].mode, .access = list_for({})},
-                                     promise_to<CreateResult>(done));
+  cluster_.peer(node).admin().create(
+      {name_of(group), {}},
+      {.mode = groups_[group].mode, .access = list_for({}), .own_settings = {"access"}},
+      promise_to<CreateResult>(done));
 }
 
 void GroupModel::join(NodeIndex node, std::size_t group, const SubscriberSetup& setup) {
@@ -181,36 +171,15 @@ const GroupVersion& GroupModel::version(std::size_t group, std::size_t age) cons
   return model.changes[latest - std::min(age, latest)].version;
 }
 
-bool GroupModel::Change::binds(NodeIndex node, MonoTime from, MonoTime until) const {
-  const auto excuse = excuses.lower_bound({node, from - observation_interval});
-  const bool is_excused =
-      excuse != excuses.end() && *excuse <= std::pair(node, until + observation_interval);
-  return in_force_at < from && !is_excused;
-}
-
-std::vector<GroupVersion> GroupModel::possible_versions(std::size_t group, NodeIndex node,
-                                                        MonoTime from, MonoTime until) const {
+std::vector<GroupVersion> GroupModel::possible_versions(std::size_t group, MonoTime from,
+                                                        MonoTime until) const {
   const std::vector<Change>& changes = groups_[group].changes;
   std::vector<GroupVersion> versions;
   for (std::size_t i = 0; i < changes.size() && changes[i].begun_at <= until; ++i) {
-    if (i + 1 == changes.size() || !changes[i + 1].binds(node, from, until))
+    if (i + 1 == changes.size() || changes[i + 1].in_force_at >= from)
       versions.push_back(changes[i].version);
   }
   return versions;
-}
-
-// Only nodes for which this is false change a group, so that its versions form a single line.
-bool GroupModel::may_be_outdated(NodeIndex node, std::size_t group) const {
-  const auto is_near = [&](NodeIndex other) { return together_since_[node][other] != never; };
-  return std::ranges::any_of(groups_[group].changes, [&](const Change& change) {
-    return std::ranges::any_of(change.missed_by, is_near);
-  });
-}
-
-bool GroupModel::holds_latest(NodeIndex node, std::size_t group) {
-  if (!cluster_.serves(node)) return false;
-  const auto* state = cluster_.peer(node).scribe().root_state(PeerCluster::id_of(name_of(group)));
-  return state && state->access && groups_[group].allows(revision_in(state->access->join.keys));
 }
 
 void GroupModel::observe() {
@@ -219,8 +188,6 @@ void GroupModel::observe() {
     Group& model = groups_[group];
     if (model.caller != no_node && cluster_.simulation().stopped(model.caller))
       model.caller = no_node;
-    for (Change& change : model.changes)
-      if (!change.missed_by.empty()) observe_change(group, change);
   }
 }
 
@@ -246,27 +213,6 @@ void GroupModel::observe_rings() {
     }
   }
   is_whole_ = std::ranges::max(together_since_.front()) <= cluster_.now() - learning_time;
-}
-
-// Every peer remembers creates, deletions and first restrictions. Only a definition's holders know
-// of a revocation, so the other peers can neither pass it on nor recognise an outdated copy.
-void GroupModel::observe_change(std::size_t group, Change& change) {
-  const MonoTime met_by = cluster_.now() - learning_time;
-  const bool needs_holder = change.revokes && groups_[group].acknowledged != 0;
-  const std::set<NodeIndex> missed_by = change.missed_by;
-  for (NodeIndex node = 0; node < cluster_.size(); ++node) {
-    const std::vector<MonoTime>& since = together_since_[node];
-    if (std::ranges::none_of(missed_by, [&](NodeIndex other) { return since[other] != never; }))
-      continue;
-    change.excuses.emplace(node, cluster_.now());
-    if (needs_holder && !holds_latest(node, group)) change.missed_by.insert(node);
-    bool has_learned = is_whole_;
-    for (NodeIndex other = 0; other < cluster_.size() && !has_learned; ++other) {
-      has_learned = since[other] <= met_by && !missed_by.contains(other) &&
-                    (!needs_holder || holds_latest(other, group));
-    }
-    if (has_learned && change.in_force_at <= met_by) change.missed_by.erase(node);
-  }
 }
 
 // --- Results ---

@@ -5,8 +5,8 @@
 // a change without an acknowledgement, either result is right, and the group is not changed again.
 // The model must live for as long as the cluster runs.
 //
-// A caller that cuts or empties the ring calls observe() regularly. The model then follows which
-// peers have missed each change, and judges answers only while the ring is whole.
+// A caller that cuts or empties the ring calls observe() regularly. The model then compares
+// definitions only while the ring is whole. A change binds every peer once it has succeeded.
 #pragma once
 
 #include <canopy/access.hpp>
@@ -26,7 +26,7 @@ struct GroupVersion {
 
 class GroupModel {
  public:
-  // A peer must know of a change once it has been with an informed peer for this long.
+  // Rings have exchanged their definitions once they have been merged for this long.
   static constexpr std::chrono::seconds learning_time{8};
   // observe() is due this often, and after every fault.
   static constexpr std::chrono::milliseconds observation_interval{250};
@@ -48,7 +48,7 @@ class GroupModel {
   // Runs the cluster until the calls of running peers have completed.
   void await_calls();
 
-  // Notes which peers are in one ring, and which have learned of the changes that they missed.
+  // Notes which peers are in one ring.
   void observe();
   // Whether all peers have been in one ring for `learning_time`.
   bool is_whole() const { return is_whole_; }
@@ -56,8 +56,8 @@ class GroupModel {
   bool surely_exists(std::size_t group) const;
   // The latest acknowledged version, or the one that was in force `age` changes before it.
   const GroupVersion& version(std::size_t group, std::size_t age = 0) const;
-  // The versions that the node's side of the ring may have acted on in that time, the oldest first.
-  std::vector<GroupVersion> possible_versions(std::size_t group, NodeIndex node, MonoTime from,
+  // The versions that any peer may have acted on in that time, the oldest first.
+  std::vector<GroupVersion> possible_versions(std::size_t group, MonoTime from,
                                               MonoTime until) const;
 
   // The copies that the closest lasting peers lack or have in an old version. It sends nothing.
@@ -72,12 +72,6 @@ class GroupModel {
     GroupVersion version = {};
     MonoTime begun_at = {};
     MonoTime in_force_at = never;  // It stays `never` without an acknowledgement.
-    bool revokes = false;
-    std::set<NodeIndex> missed_by = {};
-    // Each observation at which a node was in one ring with a peer of `missed_by`.
-    std::set<std::pair<NodeIndex, MonoTime>> excuses = {};
-
-    bool binds(NodeIndex node, MonoTime from, MonoTime until) const;
   };
   struct Group {
     Revision acknowledged = 0;
@@ -97,10 +91,7 @@ class GroupModel {
   void end_change(std::size_t group, boost::system::error_code error);
   AccessList next_list(NodeIndex node, std::size_t group);
   CreateOptions attempt(NodeIndex node, std::size_t group, const std::optional<GroupVersion>& wish);
-  bool may_be_outdated(NodeIndex node, std::size_t group) const;
-  bool holds_latest(NodeIndex node, std::size_t group);
   void observe_rings();
-  void observe_change(std::size_t group, Change& change);
   // Calls `then` afterwards if the group is as the model says.
   void look_up(NodeIndex node, std::size_t group,
                const std::function<void(const GroupDefinition&)>& then);

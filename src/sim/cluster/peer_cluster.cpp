@@ -73,9 +73,22 @@ void PeerCluster::forget(NodeIndex node) {
   for (const auto& [owner, disk] : disks_) disk->neighbours.erase(simulation_.id(node));
 }
 
+// Like `canopy ring --forget`, this has an effect only once the peers have noticed the failure.
+void PeerCluster::forget_failed(NodeIndex node) {
+  const PeerRef failed = simulation_.ref(node);
+  forget(node);
+  for (int second = 0; second < 10; ++second) {
+    after(second * 1s, [=, this] {
+      for (PeerProcess* process : processes_)
+        if (process && simulation_.ref(node) == failed)
+          process->peer().name_sync().forget(std::to_string(node));
+    });
+  }
+}
+
 NodeIndex PeerCluster::add_peer(const PeerSetup& setup) {
   for (NodeIndex other = 0; other < size() && !setup.transient; ++other)
-    if (simulation_.stopped(other)) forget(other);
+    if (simulation_.stopped(other)) forget_failed(other);
   const NodeIndex node = plane_.attach(setup.place);
   processes_.emplace_back();
   if (setup.gateway) {
@@ -93,6 +106,7 @@ void PeerCluster::enter_ring(NodeIndex node, NodeIndex seed) {
   if (!subscribers_.empty()) note_fault(FaultKind::start, {node});
   if (logs_.contains(node)) processes_[node]->store_logs(*logs_[node]);
   const bool is_alone = std::ranges::count(processes_, nullptr) + 1 == std::ssize(processes_);
+  if (size() == 1) processes_[node]->peer().name_sync().created_cluster();
   is_alone ? simulation_.found(node) : simulation_.join(node, {seed_for(node, seed)});
   processes_[node]->peer().after_input();
 }
@@ -143,7 +157,7 @@ void PeerCluster::kill(NodeIndex node) {
   note_fault(FaultKind::kill, {node});
   simulation_.crash(node);
   after(5min, [this, node, killed = simulation_.ref(node)] {
-    if (simulation_.ref(node) == killed) forget(node);
+    if (simulation_.ref(node) == killed) forget_failed(node);
   });
 }
 

@@ -137,6 +137,7 @@ class PeerCluster {
   SimulationConfig with_whole_peers(SimulationConfig config);
   void process_ended(NodeIndex node);
   void forget(NodeIndex node);
+  void forget_failed(NodeIndex node);
   void enter_ring(NodeIndex node, NodeIndex seed);
   NodeIndex seed_for(NodeIndex node, NodeIndex first);
   void mend_ring();

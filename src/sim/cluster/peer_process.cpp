@@ -20,6 +20,7 @@ PeerProcess::PeerProcess(VirtualNode& node, PeerRef self, const scribe::OverlayC
       peer_(options_, config, self, *this) {
   // The peer may rewrite its chunks while it reads them.
   for (const std::string& chunk : std::vector(disk_.names)) peer_.interest().names().restore(chunk);
+  peer_.name_sync().restore(true);
   peer_.start();
 }
 

@@ -30,7 +30,8 @@ class CreatedNamesRun {
     work_for(3s);
     if (forgets_deletions_) remove_host();
     for (std::uint64_t faults = 1 + random_.below(2); faults > 0; --faults) {
-      random_.chance(0.5) ? cut() : fail_power();
+      const std::uint64_t kind = random_.below(5);
+      kind < 2 ? cut() : kind < 4 ? fail_power() : restart_in_turn();
       work_for(up_to(12s));
     }
     work_for(GroupModel::learning_time + 2s);
@@ -107,11 +108,25 @@ class CreatedNamesRun {
     }
   }
 
+  // Changes go on while some peers are shut down. These then boot while the others are away.
+  void restart_in_turn() {
+    std::vector<NodeIndex> nodes = shuffled_nodes();
+    nodes.resize(1 + random_.below(peers_ - 1));
+    for (const NodeIndex node : nodes) {
+      note(fmt::format("node {} stopped", node));
+      if (cluster_.serves(node)) cluster_.stop(node);
+      work_for(up_to(2s));
+    }
+    work_for(8s);
+    fail_power();
+  }
+
   // The host stays away until the deletions that it has missed are forgotten.
   void remove_host() {
     const NodeIndex host = any_node();
-    note(fmt::format("node {} killed", host));
-    cluster_.kill(host);
+    const bool says_goodbye = random_.chance(0.5);
+    note(fmt::format("node {} {}", host, says_goodbye ? "stopped" : "killed"));
+    says_goodbye ? cluster_.stop(host) : cluster_.kill(host);
     work_for(6s);
     for (std::size_t group = 0; group < model_.size(); group += 2)
       change((host + 1) % peers_, group);
@@ -239,8 +254,7 @@ class CreatedNamesRun {
     const SentRecord& sent = cluster_.history().sent[number];
     const std::optional<std::size_t> group = group_of(sent);
     if (!group || !sent.acknowledged()) return;
-    const auto versions =
-        model_.possible_versions(*group, sent.node, sent.sent_at, sent.completed_at);
+    const auto versions = model_.possible_versions(*group, sent.sent_at, sent.completed_at);
     const bool is_subject = sent.name != GroupModel::name_of(*group);
     const bool is_durable = std::ranges::all_of(versions, [&](const GroupVersion& version) {
       return version.mode == GroupMode::durable && (version.has_subjects || !is_subject);
@@ -257,11 +271,9 @@ class CreatedNamesRun {
   void judge_receipt(const SubscriberRecord& subscriber, const ReceivedRecord& received) {
     const SentRecord& sent = cluster_.history().sent[received.number];
     const std::optional<std::size_t> group = group_of(sent);
-    const auto is_admitted_by = [&](NodeIndex node) {
-      return admits(model_.possible_versions(*group, node, sent.sent_at, received.at),
-                    subscriber.token);
-    };
-    if (!group || is_admitted_by(sent.node) || is_admitted_by(subscriber.node)) return;
+    if (!group ||
+        admits(model_.possible_versions(*group, sent.sent_at, received.at), subscriber.token))
+      return;
     std::string way = subscriber.has_positions ? "join" : "route";
     if (!subscriber.queue_group.empty()) way = "queue group";
     if (subscriber.name == "*") way += " with a pattern";

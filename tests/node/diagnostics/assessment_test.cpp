@@ -33,7 +33,6 @@ class AssessmentTest : public ::testing::Test {
       .name = "a",
       .neighbors = 1,
       .software = "2",
-      .tls = {.loopback_only = true},
       .peers = {{.label = "b", .outcome = PeerFacts::Outcome::answered, .software = "2"}}};
 };
 

@@ -31,8 +31,9 @@ def fast(name: str, title: str, systems: tuple[str, ...], **changes: Any) -> Row
 
 ALL_SYSTEMS = ("relay", "canopy", "nats", "zenoh")
 ROWS = {row.name: row for row in [
-    fast("64kb", "5 hosts at 600 Mbit/s, messages of 64 kB", ALL_SYSTEMS, message_bytes=64_000),
-    fast("1kb", "the same with 1 kB", ALL_SYSTEMS),
+    fast("64kb", "5 hosts at 600 Mbit/s, messages of 64 kB", ALL_SYSTEMS, message_bytes=64_000,
+         unencrypted=True),
+    fast("1kb", "the same with 1 kB", ALL_SYSTEMS, unencrypted=True),
     fast("tls", "64 kB with TLS between the daemons; the relay has none", ("relay", "canopy"),
          message_bytes=64_000, tls=True),
 ]}

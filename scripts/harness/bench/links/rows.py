@@ -35,7 +35,8 @@ class Row:
     root: int | None = None  # the host that is the root of the busy groups; None draws one
     kill: int = 0  # this many of the busiest relays are killed in mid-stream
     drain: float = 30  # seconds after the feeding time at which a run is cut off
-    tls: bool = False  # between the daemons
+    tls: bool = False  # with certificates from files, which a baseline without secrets also takes
+    unencrypted: bool = False  # otherwise the daemons have a secret
     daemon_flags: list[str] = field(default_factory=list)
     systems: tuple[str, ...] = ("canopy", "libnats", "nats", "zenoh", "tcp")
     # The rows of `names` have a workload: feed, subsets or each. See names/workload.py.

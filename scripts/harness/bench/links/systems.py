@@ -155,6 +155,7 @@ def start_daemons(run: Deployment, hosts: Sequence[int], own_flags: Sequence[str
             flags += ["--gateway", ANY_PORT, "--data", str(SCRATCH / host_name(host))]
         run.daemons[host] = run.add(host, Daemon(
             host_name(host), SCRATCH, run.programs, [*flags, *run.row.daemon_flags], endpoint(host),
+            before=["env", "CANOPY_ALLOW_ANY_PEER=true"] if run.row.unencrypted else [],
             logs=run.logs))
         run.daemons[host].wait_for_log("control socket")
     wait_until(lambda: all(status["state"] == "active" for status in run.statuses().values()),

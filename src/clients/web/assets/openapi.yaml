@@ -188,7 +188,6 @@ paths:
                   existed: {type: boolean}
                   max_age_ms: {type: integer, description: In force in a durable group.}
                   max_size: {type: integer, description: Like max_age_ms.}
-                  not_applied: {type: array, items: {type: string}}
                   warning: {type: string, description: What was not applied or looks mistyped.}
         default: *error
   /v1/groups/{name}/access:

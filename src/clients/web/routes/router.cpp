@@ -189,6 +189,12 @@ void Router::authorize_and_call(const HttpRoute& route, const std::shared_ptr<Ht
       backend_, http, {backend_.hub, client}, std::move(name), read_query(http->request().query())};
   if (route.kind >= RouteKind::api && !client.is_known())
     return refuse(*http, backend_.tokens.refusal(token));
+  if (route.handler == get_metrics && is_exposed_ && !client.may(Rights::inspect))
+    return refuse(
+        *http,
+        failure(client.is_known() ? 403 : 401, client.is_known() ? "forbidden" : "unauthorized",
+                "beyond loopback, the metrics need a token with the inspect right, "
+                "unless the daemon has --trusted-network"));
   const Permissions& permissions = exchange.session.permissions();
   if (route.verb)
     permissions.require(*route.verb, GroupName::parse(exchange.name));

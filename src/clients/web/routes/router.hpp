@@ -15,8 +15,12 @@ struct HttpRoute;
 
 class Router {
  public:
-  Router(Backend& backend, SitePolicy sites, std::size_t streams_max)
-      : backend_(backend), sites_(std::move(sites)), streams_max_(streams_max) {}
+  // If the listener `is_exposed`, the metrics need a token.
+  Router(Backend& backend, SitePolicy sites, std::size_t streams_max, bool is_exposed)
+      : backend_(backend),
+        sites_(std::move(sites)),
+        streams_max_(streams_max),
+        is_exposed_(is_exposed) {}
 
   void handle(const std::shared_ptr<HttpSession>& session);
 
@@ -30,6 +34,7 @@ class Router {
   Backend& backend_;
   const SitePolicy sites_;
   const std::size_t streams_max_;
+  const bool is_exposed_;
   net::LogLimit log_limit_;
 };
 

@@ -2,18 +2,24 @@
 
 #include <algorithm>
 #include <arpa/inet.h>
+#include <array>
 #include <cctype>
 #include <set>
+#include <span>
 #include <stdexcept>
 
 #include <fmt/format.h>
+#include <openssl/core_names.h>
+#include <openssl/kdf.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
+
+#include "io/clock.hpp"
 
 namespace canopy::net {
 namespace {
 
-constexpr long backdating_s = 3600;
+constexpr std::chrono::hours backdating(1);
 
 void require_step(bool succeeded) {
   require_openssl(succeeded, "the certificate authority failed");
@@ -25,16 +31,43 @@ std::uint64_t random_serial() {
   return serial;
 }
 
-CertifiedKey unsigned_certificate(const std::string& name, WallTime expiry) {
-  CertifiedKey result{OpenSslPtr<X509>(X509_new()),
-                      OpenSslPtr<EVP_PKEY>(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"))};
+OpenSslPtr<EVP_PKEY> random_key() {
+  return OpenSslPtr<EVP_PKEY>(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+}
+
+// Every release must derive the same key, or their peers refuse each other.
+OpenSslPtr<EVP_PKEY> derived_key(std::string secret) {
+  std::string digest = "SHA256";
+  std::string purpose = "canopy cluster CA 1";
+  const std::array parameters{
+      OSSL_PARAM_construct_utf8_string(OSSL_KDF_PARAM_DIGEST, digest.data(), 0),
+      OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_KEY, secret.data(), secret.size()),
+      OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_INFO, purpose.data(), purpose.size()),
+      OSSL_PARAM_construct_end()};
+  const std::unique_ptr<EVP_KDF, void (*)(EVP_KDF*)> hkdf(EVP_KDF_fetch(nullptr, "HKDF", nullptr),
+                                                          EVP_KDF_free);
+  const std::unique_ptr<EVP_KDF_CTX, void (*)(EVP_KDF_CTX*)> context(EVP_KDF_CTX_new(hkdf.get()),
+                                                                     EVP_KDF_CTX_free);
+  std::array<unsigned char, 32> seed{};
+  require_step(context &&
+               EVP_KDF_derive(context.get(), seed.data(), seed.size(), parameters.data()) == 1);
+  return OpenSslPtr<EVP_PKEY>(
+      EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, seed.data(), seed.size()));
+}
+
+void set_time(ASN1_TIME* field, WallTime time) {
+  require_step(ASN1_TIME_set(field, time.time_since_epoch() / std::chrono::seconds(1)));
+}
+
+CertifiedKey unsigned_certificate(const std::string& name, OpenSslPtr<EVP_PKEY> key, WallTime start,
+                                  WallTime expiry) {
+  CertifiedKey result{OpenSslPtr<X509>(X509_new()), std::move(key)};
   X509* certificate = result.certificate.get();
   require_step(certificate && result.key);
   require_step(X509_set_version(certificate, X509_VERSION_3));
   require_step(ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), random_serial()));
-  require_step(X509_gmtime_adj(X509_getm_notBefore(certificate), -backdating_s));
-  require_step(ASN1_TIME_set(X509_getm_notAfter(certificate),
-                             expiry.time_since_epoch() / std::chrono::seconds(1)));
+  set_time(X509_getm_notBefore(certificate), start);
+  set_time(X509_getm_notAfter(certificate), expiry);
   // The explicit string type lifts the limit of 64 characters, which peer names can exceed.
   require_step(X509_NAME_add_entry_by_NID(
       X509_get_subject_name(certificate), NID_commonName, V_ASN1_UTF8STRING,
@@ -56,7 +89,15 @@ void sign_certificate(X509* certificate, const CertifiedKey& issuer, Extensions 
     X509_EXTENSION_free(extension);
     require_step(added);
   }
-  require_step(X509_sign(certificate, issuer.key.get(), EVP_sha256()) > 0);
+  // Ed25519 takes no digest, and the default of other keys is SHA-256.
+  require_step(X509_sign(certificate, issuer.key.get(), nullptr) > 0);
+}
+
+CertifiedKey as_authority(CertifiedKey authority) {
+  sign_certificate(authority.certificate.get(), authority,
+                   {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+                    {NID_key_usage, "critical,keyCertSign,cRLSign"}});
+  return authority;
 }
 
 void sign_list(X509_CRL& list, const CertifiedKey& authority) {
@@ -116,12 +157,20 @@ bool has_alternative_name(X509& certificate, const std::string& text) {
 
 CertifiedKey create_authority(WallTime expiry) {
   // A unique subject lets an old and a new authority share a bundle.
-  CertifiedKey authority =
-      unsigned_certificate(fmt::format("Canopy CA {:016x}", random_serial()), expiry);
-  sign_certificate(authority.certificate.get(), authority,
-                   {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
-                    {NID_key_usage, "critical,keyCertSign,cRLSign"}});
-  return authority;
+  return as_authority(unsigned_certificate(fmt::format("Canopy CA {:016x}", random_serial()),
+                                           random_key(), wall_now() - backdating, expiry));
+}
+
+CertifiedKey derive_authority(const std::string& secret) {
+  using namespace std::chrono;
+  OpenSslPtr<EVP_PKEY> key = derived_key(secret);
+  std::array<unsigned char, 32> public_key{};
+  std::size_t size = public_key.size();
+  require_step(key && EVP_PKEY_get_raw_public_key(key.get(), public_key.data(), &size) == 1);
+  const std::string name =
+      fmt::format("Canopy secret {:02x}", fmt::join(std::span(public_key).first(8), ""));
+  const WallTime end(sys_days(year(9999) / December / 31).time_since_epoch());
+  return as_authority(unsigned_certificate(name, std::move(key), WallTime{}, end));
 }
 
 CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string& name,
@@ -129,8 +178,11 @@ CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string&
   require_matching_key(authority);
   if (X509_cmp_current_time(X509_get0_notAfter(authority.certificate.get())) <= 0)
     throw std::runtime_error("the CA's certificate has expired: create a new CA");
+  const bool is_timeless =
+      to_wall_time(*X509_get0_notBefore(authority.certificate.get())) == WallTime{};
   CertifiedKey peer =
-      unsigned_certificate(name, std::min(expiry, expiry_of(*authority.certificate)));
+      unsigned_certificate(name, random_key(), is_timeless ? WallTime{} : wall_now() - backdating,
+                           std::min(expiry, expiry_of(*authority.certificate)));
   Extensions extensions{{NID_basic_constraints, "critical,CA:FALSE"},
                         {NID_key_usage, "critical,digitalSignature"},
                         {NID_ext_key_usage, "serverAuth,clientAuth"},

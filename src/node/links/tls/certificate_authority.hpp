@@ -15,6 +15,9 @@ struct CertifiedKey {
 
 // Certificates are valid from an hour before their creation, to allow for clock differences.
 CertifiedKey create_authority(WallTime expiry);
+// The authority that every holder of the secret has: an Ed25519 key from HKDF. It and its
+// certificates are valid from 1970 to 9999, so that a wrong clock does not matter.
+CertifiedKey derive_authority(const std::string& secret);
 // Whether it is an IP address or a DNS name, which may start with "*.".
 bool is_alternative_name(const std::string& text);
 // Whether the certificate lists this alternative name, in any spelling.

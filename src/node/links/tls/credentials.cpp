@@ -8,6 +8,8 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "node/links/tls/certificate_authority.hpp"
+
 namespace canopy::net {
 namespace {
 
@@ -55,8 +57,12 @@ CertificateTerm term_of(const X509& certificate) {
 
 }  // namespace
 
-TlsProblem verification_problem(long code) {
+TlsProblem TlsCredentials::verification_problem(long code) const {
   using Kind = TlsProblem::Kind;
+  if (!secret_ids_.empty())
+    return {Kind::untrusted,
+            "the other side's secret is not in this peer's --secret-file: copy the same file to "
+            "every host"};
   switch (code) {
     case X509_V_ERR_CERT_HAS_EXPIRED: return {Kind::expired, "the certificate has expired"};
     case X509_V_ERR_CERT_NOT_YET_VALID:
@@ -81,6 +87,28 @@ TlsCredentials::TlsCredentials(const TlsFiles& files)
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   X509_STORE_set_verify_cb(store, tolerate_list_age);
   if (!files.crl.empty()) use_revocation_lists(files, authorities);
+  verify_own_chain();
+}
+
+TlsCredentials::TlsCredentials(const std::vector<std::string>& secrets, const std::string& name)
+    : context_(new_peer_context()) {
+  for (const std::string& secret : secrets) {
+    const CertifiedKey authority = derive_authority(secret);
+    require_openssl(
+        X509_STORE_add_cert(SSL_CTX_get_cert_store(context()), authority.certificate.get()),
+        "cannot trust the secret");
+    secret_ids_.push_back(certified_names(*authority.certificate).front());
+    if (!chain_.empty()) continue;
+    CertifiedKey own = issue_certificate(authority, name, WallTime::max());
+    require_openssl(
+        SSL_CTX_use_cert_and_key(context(), own.certificate.get(), own.key.get(), nullptr, 1) == 1,
+        "cannot use this peer's certificate");
+    chain_.push_back(std::move(own.certificate));
+  }
+  verify_own_chain();
+}
+
+void TlsCredentials::verify_own_chain() {
   const Verification own = verify_for(X509_PURPOSE_SSL_SERVER, own_chain());
   term_ = own.term;
   authority_expiry_ = own.authority_expiry;

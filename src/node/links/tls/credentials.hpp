@@ -36,13 +36,17 @@ struct TlsProblem {
   std::string text;
 };
 
-// Describes an X509_V_ERR_ code.
-TlsProblem verification_problem(long code);
-
 class TlsCredentials {
  public:
   // Blocks. Throws std::runtime_error if a file is unusable or the files do not belong together.
   explicit TlsCredentials(const TlsFiles& files);
+  // Trusts the authority of each secret, and issues a certificate for `name` with the first.
+  TlsCredentials(const std::vector<std::string>& secrets, const std::string& name);
+
+  // Public names of the secrets, in their order. There are none with certificates from files.
+  const std::vector<std::string>& secret_ids() const noexcept { return secret_ids_; }
+  // Describes an X509_V_ERR_ code.
+  TlsProblem verification_problem(long code) const;
 
   SSL_CTX* context() const noexcept { return context_.get(); }
 
@@ -70,12 +74,14 @@ class TlsCredentials {
   };
 
   void use_identity(const TlsFiles& files);
+  void verify_own_chain();
   void use_revocation_lists(const TlsFiles& files, const Certificates& authorities);
   Verification verify_for(int purpose, const std::vector<X509*>& chain) const;
   std::vector<X509*> own_chain() const;
 
   OpenSslPtr<SSL_CTX> context_;
   Certificates chain_;
+  std::vector<std::string> secret_ids_;
   CertificateTerm term_;
   WallTime authority_expiry_{};
   WallTime crl_expiry_{};

@@ -25,10 +25,12 @@ std::optional<TlsProblem> TlsPolicy::find_problem(const TlsSession* session,
                                                   const std::string& name) const {
   if (!session) {
     if (!required_) return std::nullopt;
+    const char* advice =
+        credentials_->secret_ids().empty()
+            ? "a certificate: start it with --tls-ca, --tls-certificate and --tls-key"
+            : "the cluster's secret: start it with --secret-file";
     return TlsProblem{TlsProblem::Kind::plaintext,
-                      fmt::format("TLS is required, but '{}' connected without a certificate: "
-                                  "start it with --tls-ca, --tls-certificate and --tls-key",
-                                  name)};
+                      fmt::format("TLS is required, but '{}' connected without {}", name, advice)};
   }
   std::string mismatch = name_mismatch(*session->peer_chain().front(), name);
   if (!mismatch.empty()) return TlsProblem{TlsProblem::Kind::wrong_name, "TLS: " + mismatch};

@@ -22,9 +22,11 @@ class TlsPolicy {
 
   // Null if TLS is off.
   const std::shared_ptr<const TlsCredentials>& credentials() const noexcept { return credentials_; }
+  // Whether peers must prove that they belong. Without TLS, their user id is the proof.
   bool required() const noexcept { return required_; }
 
-  // Checks the name that the other side claims. `session` is null on a plain connection.
+  // Checks the name that the other side claims. `session` is null on a plain connection. It needs
+  // credentials.
   std::optional<TlsProblem> authenticate(const TlsSession* session, const std::string& name);
 
   // Checks a session's certificate again if it has expired or the credentials have changed.
@@ -37,7 +39,7 @@ class TlsPolicy {
   std::optional<TlsProblem> find_problem(const TlsSession* session, const std::string& name) const;
 
   std::shared_ptr<const TlsCredentials> credentials_;
-  bool required_ = false;
+  bool required_ = true;
   TlsCounters counters_;
 };
 

@@ -32,14 +32,18 @@ TlsSession::Error last_socket_error() {
   return {errno == EINTR ? EAGAIN : errno, boost::system::system_category()};
 }
 
-TlsProblem describe_tls_failure(const SSL* ssl) {
+TlsProblem describe_tls_failure(const SSL* ssl, const TlsCredentials& credentials) {
   using Kind = TlsProblem::Kind;
   const int reason = ERR_GET_REASON(ERR_peek_error());
   const std::string text = take_openssl_error();
   if (const long code = SSL_get_verify_result(ssl); code != X509_V_OK)
-    return verification_problem(code);
+    return credentials.verification_problem(code);
   if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
     return {Kind::no_certificate, "the peer sent no certificate"};
+  if (reason == SSL_R_TLSV1_ALERT_UNKNOWN_CA && !credentials.secret_ids().empty())
+    return {Kind::refused_by_peer,
+            "the other side does not accept this peer's secret: copy the same --secret-file to "
+            "every host"};
   if (const int alert = reason - SSL_AD_REASON_OFFSET; alert >= 0 && alert <= UINT8_MAX)
     return {Kind::refused_by_peer,
             std::string("the other side refused this peer: ") + SSL_alert_desc_string_long(alert)};
@@ -118,7 +122,7 @@ void TlsSession::check_result(int result) {
     case SSL_ERROR_WANT_READ: return;
     case SSL_ERROR_ZERO_RETURN: input_error_ = boost::asio::error::eof; return;
     default:
-      problem_ = describe_tls_failure(ssl_.get());
+      problem_ = describe_tls_failure(ssl_.get(), *credentials_);
       input_error_ = boost::asio::error::connection_aborted;
       send_output();  // the alert
   }

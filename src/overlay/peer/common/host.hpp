@@ -37,6 +37,12 @@ class Host : public wire::TaskEnv {
   // Appends these chunks to the stored records of created names (interest/name_records.hpp), or
   // replaces all stored chunks by them.
   virtual void keep_names(const std::vector<std::string>& /*chunks*/, bool /*replaces*/) {}
+  // Calls `done` once those chunks would outlast a power failure, or with false if they cannot be
+  // saved. It may do so within the call.
+  virtual void sync_names(const std::function<void(bool)>& done) { done(true); }
+  // If this peer stores nothing and can create the cluster anew after a restart, the number of such
+  // peers that it takes. Otherwise 0.
+  virtual std::size_t founders_needed() const { return 0; }
   // These four are as in scribe::Events.
   virtual scribe::RingStanding ring_standing() { return {}; }
   virtual void keep_state(const wire::GroupState& /*state*/) {}

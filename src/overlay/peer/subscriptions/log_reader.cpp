@@ -59,7 +59,8 @@ bool LogReader::is_needed(durable::Client& client, const Id& group, peer::GroupJ
   return kind.resumes_log && scribe.access_version(group) == 0 && !scribe.history(group);
 }
 
-LogReader::LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
+LogReader::LogReader(durable::Client& client, const interest::CreatedNames& names,
+                     const wire::GroupName& group, JoinOptions options,
                      std::shared_ptr<detail::SubscriptionState> subscription,
                      std::function<void()> ended)
     : client_(client),
@@ -68,6 +69,7 @@ LogReader::LogReader(durable::Client& client, const wire::GroupName& group, Join
       options_(std::move(options)),
       proof_(client.host().scribe.access_control().prove(group_, wire::Right::join,
                                                          token_key(options_.token))),
+      subject_rights_(client.host().scribe, names, group.creator, options_.token),
       subscription_(std::move(subscription)),
       ended_(std::move(ended)),
       early_(client.budget(), client.host().scribe.config().window_budget / 4) {}
@@ -434,8 +436,12 @@ void LogReader::add_named(Message first, const durable::Chunk& chunk) {
   for (std::uint32_t index = 0; index < chunk.count(); ++index) {
     const wire::NamedEntry entry{chunk.sequence() + index, wire::take_name(names), contents.next()};
     if (!skips(entry.name)) {
-      if (!taken.has_room_for(entry.size())) end_run(index);
+      const bool is_restricted = subject_rights_.is_restricted(entry.name);
+      if (is_restricted || !taken.has_room_for(entry.size())) end_run(index);
       entry.append_to(taken);
+      if (!is_restricted) continue;
+      end_run(index + 1);
+      page_.back().restricted_subject = entry.name;
       continue;
     }
     end_run(index);
@@ -462,13 +468,23 @@ void LogReader::deliver_page() {
   }
 }
 
+// Returns false while it is unknown whether the reader may see the run. If not, the run is skipped.
+bool LogReader::check_subject(Run& run) {
+  if (run.restricted_subject.empty()) return true;
+  const auto verdict = subject_rights_.verdict(run.restricted_subject, [this](bool has_failed) {
+    later(has_failed ? tick_interval : Duration::zero(), &LogReader::on_drained);
+  });
+  run.skipped = verdict == SubjectRights::Verdict::refused;
+  return verdict != SubjectRights::Verdict::unknown;
+}
+
 // Queues the run's messages from the next position up to the end. The run must not start after the
-// next position. Returns false if it has to wait, for room or for the search for the end.
+// next position. Returns false if it has to wait, for room, an access list or the end.
 bool LogReader::deliver(Run& run) {
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
   if (known >= run.count || at_end()) return true;
-  if (awaits_end()) return false;
+  if (awaits_end() || !check_subject(run)) return false;
   if (end_ && *end_ - run.message.position < run.count - 1) {
     const auto kept = static_cast<std::uint32_t>(*end_ - run.message.position + 1);
     if (!run.skipped) cut_run(run.message, run.count, kept);

@@ -14,6 +14,7 @@
 #include "overlay/durable/read_progress.hpp"
 #include "overlay/peer/subscriptions/early_runs.hpp"
 #include "overlay/peer/subscriptions/join_kind.hpp"
+#include "overlay/peer/subscriptions/subject_rights.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::node {
@@ -26,7 +27,8 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   static bool is_needed(durable::Client& client, const Id& group, peer::GroupJoin kind);
 
   // `ended` is called if the reader ends the subscription.
-  LogReader(durable::Client& client, const wire::GroupName& group, JoinOptions options,
+  LogReader(durable::Client& client, const interest::CreatedNames& names,
+            const wire::GroupName& group, JoinOptions options,
             std::shared_ptr<detail::SubscriptionState> subscription, std::function<void()> ended);
 
   // Completes `join` once the starting position is known.
@@ -51,6 +53,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
     Message message;
     std::uint32_t count = 0;
     bool skipped = false;  // The run only moves the position, and its messages are not delivered.
+    std::string restricted_subject = {};  // The name of its messages, if SubjectRights must decide.
   };
   using Step = void (LogReader::*)(const durable::Answer&);
 
@@ -71,6 +74,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
   void deliver_page();
+  bool check_subject(Run& run);
   bool deliver(Run& run);
   void set_end(const durable::Head& head);
   bool awaits_end() const;
@@ -86,6 +90,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   const Id group_;
   JoinOptions options_;
   const wire::ProofRef proof_;
+  SubjectRights subject_rights_;
   const std::shared_ptr<detail::SubscriptionState> subscription_;
   const std::function<void()> ended_;
 

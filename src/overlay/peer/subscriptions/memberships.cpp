@@ -351,7 +351,8 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     scribe_.mark_start(id);
     resume_in(id, follower);
   } else if (reads_log) {
-    follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
+    follower.reader = std::make_shared<LogReader>(logs_, interest_.index().created_names(),
+                                                  group.name, options, subscription, remove);
     follower.reader->start(waiting.join);
     follower.live_until = MonoTime::min();
   } else if (options.resume_after) {

@@ -123,7 +123,8 @@ void Memberships::switch_to_log(const Group& group, Follower& follower, std::uin
   JoinOptions options{.token = group.token};
   options.positions = !follower.takes_route;
   follower.reader =
-      std::make_shared<LogReader>(logs_, group.name, std::move(options), follower.handle(), remove);
+      std::make_shared<LogReader>(logs_, interest_.index().created_names(), group.name,
+                                  std::move(options), follower.handle(), remove);
   follower.reader->take_over(host_.now() - follower.owed_since, heard);
 }
 

@@ -15,8 +15,7 @@ enum class Validity : std::uint8_t {
   valid,
   obsolete,    // The group has been deleted since, or was created again after this tombstone.
   incomplete,  // The name has a stricter mode or a later access list, which is out of reach.
-  undefined,   // The operator requires a definition for the name, and nobody has created it.
-  closed,      // The operator keeps the name closed while this peer's rights may be stale.
+  unknown,     // This peer may have missed any change, and knows no peer that has not.
 };
 
 // What is remembered of one name. Each creation of the name has a higher generation than the last.

@@ -63,8 +63,7 @@ bool Roots::withhold_service(const Id& id) {
   const Validity validity = core_.events.validity_of(state);
   if (validity == Validity::valid) return await_majority(id, state);
   ++core_.counters.definitions_missing;
-  const bool may_create = validity == Validity::undefined ||
-                          (validity == Validity::incomplete && majority_.is_ring_whole());
+  const bool may_create = validity == Validity::incomplete && majority_.is_ring_whole();
   // A creation must not build on a copy that is known to be out of date.
   const auto creates = [](const wire::RoutedBody& body) {
     return holds_alternative<wire::GroupCreate>(body);
@@ -162,6 +161,8 @@ void Roots::adopt_from_gateway(wire::GroupState state) {
 bool Roots::must_wait(const Id& id) {
   const wire::GroupState& state = registry_.find(id)->state;
   if (!is_user_group(state.name)) return false;
+  // The larger side may be trying to revoke a right.
+  if (is_restricted(state.access) && core_.events.ring_standing().is_minority()) return true;
   return (is_user_ordered(state) && majority_.is_lost()) ||
          core_.events.validity_of(state) != Validity::valid;
 }

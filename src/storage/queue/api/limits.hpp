@@ -89,6 +89,10 @@ struct Limits : QueueLimits {
   std::size_t trace_header_bytes_max = 4'096;
   // Set when anonymous requests are accepted: see authorization.hpp.
   bool relaxed_policies = false;
+  // Whether queues and topics may claim server-side encryption, which is up to the disk.
+  bool accepts_encryption = true;
+  // Whether topics accept protocols and policies that have no effect, as an emulator does.
+  bool accepts_inert_settings = true;
 };
 
 }  // namespace canopy::queue

@@ -106,22 +106,24 @@ std::optional<Error> check_kind(std::string_view value, bool creating) {
   return error;
 }
 
-// The two kinds of encryption at rest exclude each other.
-std::optional<Error> check_encryption(const Attributes& given) {
-  const auto key = given.find("KmsMasterKeyId");
-  const auto own = given.find("SqsManagedSseEnabled");
-  const bool both =
-      key != given.end() && !key->second.empty() && own != given.end() && own->second == "true";
-  if (!both) return {};
-  return Error{ErrorCode::invalid_attribute_name,
-               "You can use one type of server-side encryption (SSE) at one time. You can either "
-               "enable KMS SSE or SQS SSE."};
-}
-
 Error invalid_value(std::string_view name, std::string_view reason) {
   Error error = invalid_value(name);
   error.message.append(" Reason: ").append(reason);
   return error;
+}
+
+// The two kinds of encryption at rest exclude each other.
+std::optional<Error> check_encryption(const Attributes& given, const Limits& limits) {
+  const auto key = given.find("KmsMasterKeyId");
+  const auto own = given.find("SqsManagedSseEnabled");
+  const bool has_key = key != given.end() && !key->second.empty();
+  const bool has_own = own != given.end() && own->second == "true";
+  if ((has_key || has_own) && !limits.accepts_encryption)
+    return invalid_value((has_key ? key : own)->first, encryption_refusal);
+  if (!has_key || !has_own) return {};
+  return Error{ErrorCode::invalid_attribute_name,
+               "You can use one type of server-side encryption (SSE) at one time. You can either "
+               "enable KMS SSE or SQS SSE."};
 }
 
 std::optional<Error> check_policy(const std::string& value, const Limits& limits) {
@@ -223,7 +225,7 @@ std::optional<Error> check_attributes(const Attributes& given, bool fifo, bool c
       if (auto error = check_kind(value, creating)) return error;
     }
   }
-  return check_encryption(given);
+  return check_encryption(given, limits);
 }
 
 std::optional<Error> check_policy_size(std::string_view policy, std::size_t bytes_max) {
@@ -297,6 +299,10 @@ Attributes shown_attributes(const Attributes& set, bool fifo, const Limits& limi
   for (const Row& row : rows) {
     if (!shown_unless_set(row, fifo)) continue;
     shown.try_emplace(std::string(row.name), usual_value(row, limits));
+  }
+  if (!limits.accepts_encryption) {
+    shown["SqsManagedSseEnabled"] = "false";
+    shown.erase("KmsMasterKeyId");
   }
   if (shown.contains("KmsMasterKeyId")) {
     shown.try_emplace("KmsDataKeyReusePeriodSeconds", std::to_string(limits.kms_reuse_s().usual));

@@ -14,6 +14,10 @@
 
 namespace canopy::queue {
 
+inline constexpr const char* encryption_refusal =
+    "Canopy does not encrypt stored messages. If the disk or the database does, start the gateway "
+    "with --storage-encrypted.";
+
 // What the attributes of one queue say.
 struct Settings {
   bool fifo = false;

@@ -152,6 +152,10 @@ Subscription requested_subscription(const Topic& topic, const Request& request) 
   wanted.owner = request.caller.account;
   wanted.principal = principal_of(request.caller, topic.arn);
   check_endpoint(wanted.protocol, wanted.endpoint, topic.fifo);
+  const std::string& protocol = wanted.protocol;
+  if (protocol != "sqs" && protocol != "canopy" && !protocol.starts_with("http") &&
+      !topic.context.config.queue_limits.accepts_inert_settings)
+    throw invalid("Protocol Reason: Canopy delivers only to sqs, http, https and canopy");
   const Subscription* previous = topic.subscriptions().find_by_endpoint(wanted);
   // A queue's owner replaces what another account has left pending.
   const bool repeats =

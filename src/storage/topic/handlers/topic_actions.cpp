@@ -7,6 +7,7 @@
 #include "base/number.hpp"
 #include "storage/queue/api/arn.hpp"
 #include "storage/queue/api/json_members.hpp"
+#include "storage/queue/validation/attributes.hpp"
 #include "storage/topic/handlers/access.hpp"
 
 namespace canopy::topic {
@@ -63,6 +64,8 @@ std::string checked_attribute(const std::string& name, const std::string& value,
     if (boolean_attribute(name, value) == "false") return {};
     throw invalid("Attributes Reason: Content-based deduplication can only be set for FIFO topics");
   }
+  if (name == "KmsMasterKeyId" && !value.empty() && !config.queue_limits.accepts_encryption)
+    throw invalid(fmt::format("KmsMasterKeyId Reason: {}", queue::encryption_refusal));
   if (name == "Policy") return checked_policy(value, config.queue_limits.relaxed_policies);
   if (name == "MaximumMessageSize") return checked_message_size(value);
   if (name == "DeliveryPolicy")
@@ -120,8 +123,13 @@ TextMap read_tags(const Request& request, const TextMap& existing, const TopicLi
   return tags;
 }
 
-std::string read_data_protection_policy(const Request& request, const TopicLimits& limits) {
+std::string read_data_protection_policy(const Request& request, const Config& config) {
+  const TopicLimits& limits = config.limits;
   std::string text = request.parameters().text("DataProtectionPolicy");
+  if (!text.empty() && !config.queue_limits.accepts_inert_settings)
+    throw invalid(
+        "DataProtectionPolicy Reason: Canopy does not inspect messages, so the policy would have "
+        "no effect");
   if (text.size() > limits.policy_bytes_max || (!text.empty() && !parse_json_object(text)))
     throw invalid(
         fmt::format("DataProtectionPolicy Reason: must be a JSON object of at most {} bytes",
@@ -142,6 +150,7 @@ TextMap shown_attributes(const Topic& topic) {
        {"SubscriptionsConfirmed", std::to_string(topic.subscriptions().count(State::confirmed))},
        {"SubscriptionsPending", std::to_string(topic.subscriptions().count(State::pending))},
        {"SubscriptionsDeleted", std::to_string(topic.subscriptions().count(State::deactivated))}});
+  if (!topic.context.config.queue_limits.accepts_encryption) shown.erase("KmsMasterKeyId");
   if (topic.fifo) shown.insert({{"FifoTopic", "true"}, {"ContentBasedDeduplication", "false"}});
   return shown;
 }
@@ -171,7 +180,7 @@ Definition read_definition(const Request& request, const Config& config) {
   if (name.size() > limits.name_max || name.ends_with(".fifo") != fifo) throw invalid("Topic Name");
   for (auto& [key, value] : attributes) value = checked_attribute(key, value, fifo, config);
   return {std::move(attributes), read_tags(request, {}, limits),
-          read_data_protection_policy(request, limits)};
+          read_data_protection_policy(request, config)};
 }
 
 void check_topic_quota(Context& context, const TopicName& name) {
@@ -259,7 +268,7 @@ json::object get_data_protection_policy(ActiveTopic& topic, const Request&) {
 
 json::object put_data_protection_policy(ActiveTopic& topic, const Request& request) {
   Definition definition = topic.definition();
-  definition.data_protection_policy = read_data_protection_policy(request, topic.limits);
+  definition.data_protection_policy = read_data_protection_policy(request, topic.context.config);
   topic.store(std::move(definition));
   return {};
 }

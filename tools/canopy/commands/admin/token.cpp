@@ -21,6 +21,8 @@ std::string checked_rights(const TokenCommand& command) {
   if (command.rights.empty()) return {};
   if (!command.file.empty()) throw UsageError("token: --rights makes a new token, so give no FILE");
   std::string rights = fmt::to_string(fmt::join(command.rights, ","));
+  if (clients::has_hash_in_pattern(rights))
+    throw UsageError(fmt::format("token: --rights: {}", clients::hash_is_no_wildcard));
   if (rights.find_first_of("#\r\n") != std::string::npos)
     throw UsageError("token: --rights cannot contain # or a line break");
   const clients::ParsedRights parsed = clients::parse_rights(rights);
@@ -62,7 +64,7 @@ void declare_token(Command& command) {
   command
       .option("--rights", given.rights,
               "Print a line for --http-token-file or --nats-token-file: watch, work, inspect, "
-              "publish, queue or admin, each alone or as RIGHT:PATTERN")
+              "publish, send, queue or admin, each alone or as RIGHT:PATTERN")
       .value_name("RIGHT,...")
       .repeatable();
   command.footer(

@@ -62,8 +62,9 @@ int run_file_status(Context& context, const FileStatusCommand& given) {
     throw Failure(given.group + ": " + problem.text, static_cast<unsigned>(problem.code));
   const FileStatus found = query.status();
   // For a minute after a daemon has crashed, answers to all are reported as incomplete.
+  const bool has_majority = context.client.daemon().has_majority();
   const bool is_current =
-      found.hosts.size() >= given.require &&
+      has_majority && found.hosts.size() >= given.require &&
       (found.current || (given.require != 0 && query.is_current(found.transfers)));
   if (context.json) {
     boost::json::object result;
@@ -78,6 +79,8 @@ int run_file_status(Context& context, const FileStatusCommand& given) {
   }
   for (const std::string& warning : found.warnings) complain("warning: " + warning);
   if (!found.all_answered) complain("some receivers may not have answered in time");
+  if (!has_majority)
+    complain("the daemon lacks a majority of its cluster, and may miss a transfer");
   if (!given.verify || is_current) return 0;
   complain(found.hosts.size() < given.require ? fmt::format("only {} of {} receivers are running",
                                                             found.hosts.size(), given.require)

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include <canopy/error.hpp>
-#include <canopy/pattern.hpp>
 
 #include "base/list_text.hpp"
 #include "canopy/input/shared_options.hpp"
@@ -57,7 +56,7 @@ const char* const who_footer =
     "  key:HEX          holders of the token with this public key (see `canopy token FILE`)\n"
     "Repeat an option, or separate its entries by commas, as in peer:a,peer:b.\n"
     "Naming a peer or token restricts a right that was open to anyone.\n"
-    "Without TLS between peers their names are not verified, so prefer tokens there.";
+    "Only certificates from your own CA prove a peer's name, so prefer tokens without them.";
 
 constexpr int tries_max = 5;  // when others change the list at the same time
 
@@ -152,56 +151,16 @@ GroupDefinition change(Context& context, const AccessCommand& command, const Gro
   }
 }
 
-// Warns of each option that an existing group has not taken, and returns their names.
-json::array report_unapplied(const CreateCommand& command, const CreateResult& done) {
-  json::array names;
-  if (!done.existed) return names;
-  const bool known = done.retention.has_value();
-  const Retention kept = done.retention.value_or(Retention());
-  if (command.max_age && !(known && *command.max_age == kept.age)) names.emplace_back("max_age");
-  if (command.max_size && !(known && *command.max_size == kept.bytes))
-    names.emplace_back("max_size");
-  if (!names.empty())
-    complain(fmt::format(
-        "the group already exists, so it keeps its retention limits{}. The requested ones were not "
-        "applied: use `canopy retention`",
-        known ? fmt::format(" (max age {}, max size {})",
-                            age_limit_text(static_cast<std::uint64_t>(kept.age.count())),
-                            size_limit_text(kept.bytes))
-              : ""));
-  if (!command.access.empty() && done.access_differs) {
-    names.emplace_back("access");
-    complain(
-        "the group already exists, so it keeps its access list. The requested one was not "
-        "applied: use `canopy access`");
-  }
-  if (command.flow && done.flow_differs) {
-    names.emplace_back("flow");
-    complain(
-        "the group already exists, so it keeps its --flow setting. The requested one was not "
-        "applied: delete the group and create it again");
-  }
-  if (done.subjects_differ) {
-    names.emplace_back("subjects");
-    complain(
-        "the group already exists, so it keeps its subjects. The requested ones were not "
-        "applied: create another group for them");
-  }
-  return names;
-}
-
 int run_create(Context& context, const CreateCommand& command) {
   const std::string cluster = cluster_name(context);
   const GroupName group = group_of(context, command.group);
   CreateOptions options = command.options;
   options.token = command.token;
   command.access.apply(options.access);
+  if (!command.access.empty()) options.own_settings.emplace_back("access");
   const auto done = about(command.group, [&] {
     return context.ask<CreateResult>(client::create_with, group, options);
   });
-  const json::array unapplied = report_unapplied(command, done);
-  if (looks_like_pattern(group.name))
-    complain(fmt::format("'{}' is taken as a literal name, and matches no other", command.group));
   const Key id = id_of(group);
   if (context.json) {
     json::object object;
@@ -213,13 +172,10 @@ int run_create(Context& context, const CreateCommand& command) {
       object["max_age_ms"] = done.retention->age.count();
       object["max_size"] = done.retention->bytes;
     }
-    if (!unapplied.empty()) object["not_applied"] = unapplied;
     print_json(object);
   } else if (done.existed) {
-    print_line(fmt::format(
-        "{} was there already ({}), {}{}", group.to_string(cluster), id.to_hex(),
-        to_string(options.mode),
-        command.access.empty() ? "" : "; who may what stays as it is: see canopy access"));
+    print_line(fmt::format("{} was there already ({}), {}", group.to_string(cluster), id.to_hex(),
+                           to_string(options.mode)));
   } else {
     print_line(fmt::format("created {} ({}), {}", group.to_string(cluster), id.to_hex(),
                            to_string(options.mode)));

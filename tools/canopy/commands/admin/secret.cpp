@@ -1,0 +1,41 @@
+// secret: generates the secret that admits peers to a cluster.
+#include <sys/stat.h>
+
+#include <unistd.h>
+
+#include <canopy/access.hpp>
+
+#include "canopy/command.hpp"
+#include "canopy/output/output.hpp"
+
+namespace canopy::tools {
+namespace {
+
+// The shell creates the file with the user's umask, which usually lets every user read it.
+void hide_output_from_other_users() {
+  struct stat output {};
+  if (::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode))
+    ::fchmod(STDOUT_FILENO, output.st_mode & (S_IRWXU | S_IRWXG));
+}
+
+int run_secret(bool as_json) {
+  hide_output_from_other_users();
+  if (as_json)
+    print_json(boost::json::object{{"secret", make_token()}});
+  else
+    print_line(make_token());
+  return 0;
+}
+
+void declare_secret(Command& command) {
+  command.runs_without_daemon(run_secret);
+  command.footer(
+      "canopy secret > cluster.secret      # once; copy it to every host\n"
+      "canopyd --listen 0.0.0.0:7400 --join host1:7400 --secret-file cluster.secret");
+}
+
+const Registration secret_entry(Section::admin, 9, "secret", declare_secret,
+                                "Generate the secret that admits peers to a cluster");
+
+}  // namespace
+}  // namespace canopy::tools
