@@ -49,8 +49,7 @@ install(CODE "
   endif()")
 install(FILES canopyd.service DESTINATION lib/systemd/system)
 install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
-install(FILES canopyd.toml compose.yaml compose.auth.yaml compose.tls.yaml
-  compose.clients-tls.yaml kubernetes.yaml
+install(FILES canopyd.toml compose.yaml compose.auth.yaml kubernetes.yaml
   ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/alerts.yml
   ${PROJECT_SOURCE_DIR}/docs/examples/prometheus/dashboard.json
   DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy)

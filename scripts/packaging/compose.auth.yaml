@@ -1,4 +1,5 @@
-# Makes the daemons of compose.yaml require the API tokens and access keys in ./private/secrets.
+# Makes the daemons of compose.yaml require API tokens and access keys, and serve their clients over
+# TLS. docs/containers.md shows how to create the files in ./private/secrets.
 x-auth: &auth
   environment:
     CANOPY_NATS_ALLOW_ANONYMOUS: "false"
@@ -6,7 +7,12 @@ x-auth: &auth
     CANOPY_ALLOW_ANONYMOUS: "false"
     CANOPY_HTTP_TOKEN_FILE: /etc/canopy/secrets/tokens
     CANOPY_CREDENTIALS: /etc/canopy/secrets/credentials
-    CANOPY_GATEWAY_SECRET_FILE: /etc/canopy/secrets/gateway-secret
+    CANOPY_NATS_CERTIFICATE: /etc/canopy/secrets/peer.pem
+    CANOPY_NATS_KEY: /etc/canopy/secrets/peer.key
+    CANOPY_HTTP_CERTIFICATE: /etc/canopy/secrets/peer.pem
+    CANOPY_HTTP_KEY: /etc/canopy/secrets/peer.key
+    CANOPY_GATEWAY_CERTIFICATE: /etc/canopy/secrets/peer.pem
+    CANOPY_GATEWAY_KEY: /etc/canopy/secrets/peer.key
   volumes: ["./private/secrets:/etc/canopy/secrets:ro,z"]
 
 services:

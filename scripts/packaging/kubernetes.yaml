@@ -1,5 +1,5 @@
 # Three peers with TLS, which serve NATS, HTTP, SQS and SNS at canopy-clients.NAMESPACE.svc.
-# Create the secret as docs/containers.md shows, and replace the image with your registry's copy.
+# Create the secrets as docs/containers.md shows, and replace the image with your registry's copy.
 apiVersion: v1
 kind: Service
 metadata:
@@ -67,25 +67,21 @@ spec:
             - --data=/var/lib/canopy/data
             - --group-operators=anyone
             - --auto-reload
-            - --tls-ca=/etc/canopy/ca.pem
-            - --tls-crl=/etc/canopy/crl.pem
-            - --tls-certificate=/etc/canopy/$(CANOPY_NAME).pem
-            - --tls-key=/etc/canopy/$(CANOPY_NAME).key
+            - --secret-file=/etc/canopy/cluster/secret
             - --http=[::]:7480
-            - --http-token-file=/etc/canopy/tokens
-            - --http-certificate=/etc/canopy/$(CANOPY_NAME).pem
-            - --http-key=/etc/canopy/$(CANOPY_NAME).key
+            - --http-token-file=/etc/canopy/secrets/tokens
+            - --http-certificate=/etc/canopy/secrets/server.pem
+            - --http-key=/etc/canopy/secrets/server.key
             - --nats=[::]:4222
             - --nats-no-advertise
-            - --nats-certificate=/etc/canopy/$(CANOPY_NAME).pem
-            - --nats-key=/etc/canopy/$(CANOPY_NAME).key
+            - --nats-certificate=/etc/canopy/secrets/server.pem
+            - --nats-key=/etc/canopy/secrets/server.key
             - --gateway=[::]:9324
-            - --credentials=/etc/canopy/credentials
-            - --gateway-certificate=/etc/canopy/$(CANOPY_NAME).pem
-            - --gateway-key=/etc/canopy/$(CANOPY_NAME).key
-            # For replicated queues, replace these two with --storage=postgresql://...
+            - --credentials=/etc/canopy/secrets/credentials
+            - --gateway-certificate=/etc/canopy/secrets/server.pem
+            - --gateway-key=/etc/canopy/secrets/server.key
+            # For replicated queues, replace this with --storage=postgresql://...
             - --queue-scope=ring
-            - --gateway-secret-file=/etc/canopy/gateway-secret
           env:
             - name: CANOPY_NAME
               valueFrom:
@@ -123,9 +119,11 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/canopy}
             - {name: control, mountPath: /run/canopy}
-            - {name: secrets, mountPath: /etc/canopy, readOnly: true}
+            - {name: cluster, mountPath: /etc/canopy/cluster, readOnly: true}
+            - {name: secrets, mountPath: /etc/canopy/secrets, readOnly: true}
       volumes:
         - {name: control, emptyDir: {}}
+        - {name: cluster, secret: {secretName: canopy-cluster, defaultMode: 0440}}
         - {name: secrets, secret: {secretName: canopy, defaultMode: 0440}}
   volumeClaimTemplates:
     - metadata: {name: data}

@@ -11,6 +11,11 @@ RELEASE = "8ee1399"
 FILES = {"canopyd.service": "usr/lib/systemd/system/canopyd.service",
          "canopyd.toml": "usr/share/canopy/canopyd.toml",
          **{f"debian/{name}": f"DEBIAN/{name}" for name in ("postinst", "prerm", "postrm")}}
+# The release knows no secret, so its peers use the hosts' certificates, also after the upgrade.
+PEER_TLS = """tls-ca = "/etc/canopy/ca.pem"
+tls-certificate = "/etc/canopy/peer.pem"
+tls-key = "/etc/canopy/peer.key"
+"""
 
 
 def released_package(folder):
@@ -42,7 +47,9 @@ def prepare(root, folder):
 class PackageUpgradeTest(SiteCase):
     def versions(self):
         """Of the running daemons."""
-        return {self.sh(f"curl -fsS --cacert pki/ca.pem https://{host}:7480/metrics | "
+        token = self.sh("awk '/ admin/ {print $1}' etc/tokens").strip()
+        return {self.sh(f"curl -fsS --cacert pki/ca.pem -H 'Authorization: Bearer {token}' "
+                        f"https://{host}:7480/metrics | "
                         r"""sed -n 's/^canopy_info.*version="\([^"]*\)".*/\1/p'""").strip()
                 for host in self.hosts}
 
@@ -52,7 +59,10 @@ class PackageUpgradeTest(SiteCase):
         self.sh("sudo apt-get install -y ./canopy_*.deb")
         self.give_package(self.folder / "canopy_0.1.0.deb")
         self.sh("".join(commands(blocks("deploying.md", "1. Prepare the files"))[1:]))
-        self.sh("sed -i -e /^group-operators/d -e /^nats/d etc/canopyd.toml")  # nor these options
+        # It lacks these options too, and the right `inspect`.
+        self.sh("sed -i -e /^group-operators/d -e /^nats/d -e /^secret-file/d etc/canopyd.toml\n"
+                "sed -i '/ inspect$/d' etc/tokens\n"
+                f"rm etc/cluster.secret; cat >>etc/canopyd.toml <<'EOF'\n{PEER_TLS}EOF")
         self.follow("deploying.md", "2. Start the hosts")
         self.wait_for_ring()
         load = self.start_gateways()

@@ -1,13 +1,14 @@
 """Starts a ring of canopyd processes on the loopback and keeps it up until told to stop.
 
 scripts/run builds the programs and calls this. Every daemon keeps its data, its control socket and
-its log in one temporary folder, which is removed at the end.
+its log in one temporary folder, which also holds the ring's secret and is removed at the end.
 """
 
 import argparse
 import json
 import os
 import pathlib
+import secrets
 import shlex
 import shutil
 import signal
@@ -19,9 +20,11 @@ import time
 
 from harness.clients.sns import SnsClient
 from harness.clients.sqs import ACCOUNT, SqsClient
+from harness.cluster.daemon import ANY_PORT, Daemon
 from harness.cluster.ring import STOP_TIMEOUT_S, UP_TIMEOUT_S, Ring
 from harness.command import stop_on
 from harness.errors import Failure, Stopped
+from harness.process import Words
 
 DELIVERY_TIMEOUT_S = 20
 # sockaddr_un has room for this many bytes, the final zero included.
@@ -32,6 +35,20 @@ CONSOLE_PORT = 7480
 NATS_PORT = 4222
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+class SecretRing(Ring):
+    """A ring that admits only the peers that have its newly generated secret."""
+
+    def __init__(self, programs: pathlib.Path, folder: pathlib.Path) -> None:
+        super().__init__(programs, folder)
+        self.secret_file = folder / "cluster.secret"
+        self.secret_file.touch(mode=0o600)
+        self.secret_file.write_text(f"{secrets.token_urlsafe(32)}\n", encoding="ascii")
+
+    def launch(self, name: str, arguments: Words, listen: str = ANY_PORT,
+               before: Words = ()) -> Daemon:
+        return super().launch(name, ["--secret-file", self.secret_file, *arguments], listen, before)
 
 
 def show_once(ring):
@@ -107,6 +124,10 @@ def gateway_address(port=GATEWAY_PORT):
 def explain(ring, program):
     first, last = (shlex.join([program, "--control", str(daemon.control)])
                    for daemon in (ring.daemons[0], ring.daemons[-1]))
+    newcomer = shlex.join([f"{program}d", "--name", "extra", "--listen", ANY_PORT,
+                           "--control", str(ring.folder / "extra.sock"),
+                           "--join", ring.daemons[0].address,
+                           "--secret-file", str(ring.secret_file)])
     print(f"""
 A ring of {len(ring.daemons)} peers is up; logs are in {ring.folder}.
 
@@ -118,7 +139,10 @@ Publish into it from a third:
 
 Inspect the cluster:
   {first} ring
-  {first} tree demo""")
+  {first} tree demo
+
+Add a peer:
+  {newcomer}""")
 
 
 def explain_gateway(daemon):
@@ -185,7 +209,7 @@ def run(args, ring_type, show_queue):
                       f"{', '.join(stubborn)}")
 
 
-def main(ring_type=Ring, show_queue=show_queue_once, peers=5):
+def main(ring_type=SecretRing, show_queue=show_queue_once, peers=5):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=pathlib.Path, required=True, help="folder of the programs")
     parser.add_argument("--from", dest="start_folder", default=".",

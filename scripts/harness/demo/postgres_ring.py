@@ -8,12 +8,12 @@ from harness.cluster.daemon import ANY_PORT
 from harness.cluster.gateway_ring import GatewayRing
 from harness.cluster.postgres import Cluster
 from harness.demo import local_ring
-from harness.demo.local_ring import DELIVERY_TIMEOUT_S
+from harness.demo.local_ring import DELIVERY_TIMEOUT_S, SecretRing
 from harness.errors import Failure
 from harness.waiting import wait_until
 
 
-class PostgresRing(GatewayRing):
+class PostgresRing(SecretRing, GatewayRing):
     cluster: Cluster | None = None
 
     def start(self, peers: int, gateway: str | None = None) -> None:

@@ -6,6 +6,7 @@ from harness.waiting import wait_until
 from support import debian, machines
 
 CONFIG = "/etc/canopy/canopyd.toml"
+SECRET = "/etc/canopy/cluster.secret"
 UPGRADE = "apt-get install -y -o Dpkg::Options::=--force-confold ./next.deb"
 
 
@@ -42,14 +43,14 @@ class ServiceTest(machines.MachineCase):
     def test_life_cycle(self):
         self.assertEqual((self.unit("ActiveState"), self.unit("UnitFileState")),
                          ("inactive", "disabled"))
-        self.assertEqual(self.sh(f"stat -c '%U:%G %a' {CONFIG}"), "root:canopy 640\n")
+        self.assertEqual(self.sh(f"stat -c '%U:%G %a' {CONFIG} {SECRET}"), "root:canopy 640\n" * 2)
 
         self.sh("systemctl enable --now canopyd")
         self.assertEqual(self.unit("StatusText"), "Active in the ring")
         first = self.unit("MainPID")
         self.assertRegex(self.sh(f"cat /proc/{first}/status"), r"(?s)CapEff:\t0+\n.*Seccomp:\t2")
         self.sh("systemctl reload canopyd")
-        self.wait_for_journal("no credentials or certificates to reload")
+        self.wait_for_journal("reloaded the secret file")
         self.sh("canopy create news; canopy publish news hello")
         self.assertEqual(self.sh("canopy join news --last --count 1"), "hello\n")
         self.assertEqual(self.unit("MainPID"), first)
@@ -62,15 +63,16 @@ class ServiceTest(machines.MachineCase):
                    "the restart")
         self.assertEqual(self.sh("canopy queue receive jobs --delete"), "one\n")
 
-        running, edited = self.unit("MainPID"), self.sh(f"cat {CONFIG}")
+        running, edited = self.unit("MainPID"), self.sh(f"cat {CONFIG} {SECRET}")
         self.sh(UPGRADE)
-        self.assertEqual((self.unit("MainPID"), self.sh(f"cat {CONFIG}")), (running, edited))
+        self.assertEqual((self.unit("MainPID"), self.sh(f"cat {CONFIG} {SECRET}")),
+                         (running, edited))
         self.assertIn("# A new option.", self.sh(f"cat {CONFIG}.dpkg-dist"))
         self.assertEqual(self.unit("UnitFileState"), "enabled")
 
         self.sh("apt-get remove -y canopy")
         self.assertEqual(self.host.attempt("pgrep canopyd").stdout, "")
-        self.assertEqual(self.sh(f"cat {CONFIG}"), edited)
+        self.assertEqual(self.sh(f"cat {CONFIG} {SECRET}"), edited)
         self.sh("apt-get purge -y canopy; test -f /var/lib/canopy/node.json")
         self.assertEqual(self.sh("find /etc /usr -xdev -iname '*canopy*'"), "")
 
@@ -81,6 +83,10 @@ class ServiceTest(machines.MachineCase):
         self.sh(UPGRADE)
         self.assertIn("# A new option.", self.sh(f"cat {CONFIG}"))
         self.assertEqual(self.sh(f"stat -c '%U:%G %a' {CONFIG}"), "root:canopy 640\n")
+
+    def test_upgrade_generates_a_missing_secret(self):
+        self.sh(f"rm {SECRET}; {UPGRADE}; systemctl start canopyd")
+        self.assertEqual(self.unit("StatusText"), "Active in the ring")
 
     def test_removal_obeys_the_local_policy(self):
         self.sh("systemctl start canopyd")

@@ -1,6 +1,7 @@
 """scripts/run's ring: it works with the real programs, and stand-ins that misbehave are told."""
 
 import os
+import shlex
 import signal
 import stat
 import subprocess
@@ -8,6 +9,7 @@ import sys
 import unittest
 
 from harness.paths import BIN, SOURCE, temporary_folder
+from harness.process import Process
 from harness.waiting import wait_until
 
 TIMEOUT_S = 120
@@ -31,8 +33,8 @@ class LocalRingTest(unittest.TestCase):
     @staticmethod
     def end(process):
         if process.poll() is None:
-            process.kill()
-        process.communicate()
+            process.terminate()  # so that it stops its daemons
+        process.communicate(timeout=TIMEOUT_S)
 
     def run_ring(self, *arguments, programs=BIN):
         process = self.start(*arguments, programs=programs)
@@ -87,6 +89,19 @@ class LocalRingTest(unittest.TestCase):
         ring = self.start("--peers", "1")
         command = next(line for line in ring.stdout if line.endswith(" ring\n"))
         self.assertIn("peer-1", subprocess.check_output(command, shell=True, text=True))
+
+    def test_the_printed_command_adds_a_peer_only_with_the_secret(self):
+        ring = self.start("--peers", "1", "--groups-only")
+        command = shlex.split(next(line for line in ring.stdout if "--secret-file" in line))
+        self.assertEqual(stat.S_IMODE(os.stat(command[-1]).st_mode), 0o600)
+        (log,) = self.rings.glob("*/peer-1.log")
+        with Process(self.folder / "stranger.log", command[:-2]) as stranger:
+            wait_until(lambda: "secret" in stranger.output(), "the refusal", TIMEOUT_S)
+            self.assertNotIn("active in the ring", stranger.output())
+        with Process(self.folder / "extra.log", command) as extra:
+            extra.wait_for_log("active in the ring")
+            self.assertIn("extra", subprocess.check_output(
+                [BIN / "canopy", "--control", log.with_suffix(".sock"), "ring"], text=True))
 
     def test_stays_until_interrupted_and_takes_its_daemons_along(self):
         ring = self.start("--peers", "2")

@@ -16,6 +16,7 @@ import unittest
 from harness.paths import BIN, MANUAL, SOURCE
 from harness.process import free_port
 from harness.reference.markdown import anchor
+from support.manual_site import blocks
 from terminal import DEADLINE_S, Terminal
 
 ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
@@ -46,7 +47,8 @@ class Manual(unittest.TestCase):
         """Catches a procedure for real hosts before it runs. That belongs in an `sh` block."""
         self.assertNotRegex(commands, r"\b(sudo|systemctl|ssh|scp) |://(?!(\S+@)?127\.0\.0\.1:)")
         before_a_daemon = re.split(r"canopyd .*&", commands)[0]
-        self.assertNotRegex(before_a_daemon, r"\bcanopy (?!ca |token)", "start a daemon first")
+        self.assertNotRegex(before_a_daemon, r"\bcanopy (?!ca |secret|token)",
+                            "start a daemon first")
 
     def follow(self, page):
         text = (MANUAL / page).read_text(encoding="utf-8")
@@ -72,14 +74,15 @@ class Manual(unittest.TestCase):
 
     def test_no_command_of_the_readme_or_the_tour_is_untested(self):
         def other_commands(page):
-            blocks = re.findall(r"```(\w*)\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
-            return [line.split("#")[0].strip() for language, block in blocks
+            found = re.findall(r"```(\w*)\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
+            return [line.split("#")[0].strip() for language, block in found
                     if language not in ("console", "python") for line in block.splitlines()]
 
         # local_ring_test.py has the first, and release_test.py those of containers.md.
-        # embedding/python_test.py runs the Python example.
+        # readme_cluster_test.py forms the cluster, and embedding/python_test.py runs the Python.
         self.assertEqual(other_commands("README.md"),
-                         ["scripts/run", "scripts/test", *other_commands("docs/containers.md")[:2]])
+                         ["scripts/run", "scripts/test", *other_commands("docs/containers.md")[:2],
+                          *blocks("../README.md", "Form a cluster").splitlines()])
         self.assertEqual(other_commands("docs/getting-started.md"), [])
 
     def test_each_page_is_in_one_part_of_the_index(self):

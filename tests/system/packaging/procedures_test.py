@@ -12,8 +12,8 @@ from support import debian, machines
 from support.manual_site import HOSTS, SiteCase, blocks, commands
 
 GATEWAYS = "postgresql.md"
-REMOTE = ("export CANOPY_SERVER_TOKEN=$(cut -d ' ' -f 1 etc/tokens) CANOPY_SERVER_CA=pki/ca.pem\n"
-          "canopy --server ")
+REMOTE = ("export CANOPY_SERVER_TOKEN=$(awk '/ admin/ {print $1}' etc/tokens)\n"
+          "canopy --server-ca pki/ca.pem --server ")
 
 
 def prepare(root, folder):
@@ -27,8 +27,9 @@ class ProceduresTest(SiteCase):
         self.check_monitoring()
         load = self.start_gateways()
         self.check_files()
-        for step in (self.replace_with_disk, self.move_to_postgresql, self.replace_with_name,
-                     self.balance, self.replace_under_another_name, self.retire):
+        for step in (self.replace_with_disk, self.change_secret, self.move_to_postgresql,
+                     self.replace_with_name, self.balance, self.replace_under_another_name,
+                     self.retire):
             print(step.__name__, flush=True)
             with load.running():
                 step()
@@ -64,12 +65,17 @@ class ProceduresTest(SiteCase):
 
     def check_files(self, absent=("/etc/canopy/pgpass",)):
         page = (SOURCE / "docs/deploying.md").read_text(encoding="utf-8")
-        rows = re.findall(r"^\| (`/.*`) \| `(\w+:\w+)` \| (\d+) \|", page, re.MULTILINE)
-        self.assertEqual(len(rows), 8)
-        for paths, owner, mode in rows:
-            for path in set(re.findall("`(.*?)`", paths)).difference(absent):
-                self.assertEqual(self.machines["host1"].run(f"stat -c '%n %U:%G %a' {path}"),
-                                 f"{path} {owner} {mode}\n")
+        rows = re.findall(r"^\| `(/.*)` \| `(\w+:\w+)` \| (\d+) \|", page, re.MULTILINE)
+        self.assertEqual(len(rows), 4)
+        expected, found = {}, {}
+        for pattern, owner, mode in rows:  # a later row overrides an earlier one
+            if pattern not in absent:
+                listing = self.machines["host1"].run(f"stat -c '%n %U:%G %a' {pattern}")
+                for path, actual in (line.split(" ", 1) for line in listing.splitlines()):
+                    found[path] = actual
+                    expected[path] = f"{owner} {mode}"
+        self.assertIn("/etc/canopy/cluster.secret", found)
+        self.assertEqual(found, expected)
 
     def replace(self, name):
         """Cuts the host's power, and installs a new machine of its name at another address."""
@@ -84,11 +90,21 @@ class ProceduresTest(SiteCase):
         old = self.replace("host3")
         shutil.copytree(old.disk / "var/lib/canopy", self.machines["host3"].disk / "var/lib/canopy",
                         dirs_exist_ok=True)
-        self.maintain("With its disk or a backup", "Start", "Revoking the old certificate",
-                      "Distributing files")
-        listed = json.loads(self.sh("canopy --json ca list pki"))["certificates"]
-        self.assertCountEqual([each["state"] for each in listed if each["name"] == "host3"],
-                              ["revoked", "valid"])
+        self.maintain("With its disk or a backup", "Start")
+
+    def change_secret(self):
+        def all_agree():
+            return all(finding["severity"] == "ok" for host in self.hosts
+                       for finding in self.json(host, "doctor")["findings"]
+                       if finding["check"] == "settings")
+
+        old = self.sh("cat etc/cluster.secret")
+        for command in commands(blocks("maintenance.md", "Changing the secret")):
+            self.sh(command)
+            self.maintain("Distributing files")
+            wait_until(all_agree, "the same secrets on all hosts", ignoring=(AssertionError,))
+        (new,) = self.machines["host1"].run("cat /etc/canopy/cluster.secret").split()
+        self.assertNotIn(new, old)
 
     def start_database(self):
         address = machines.OUTSIDE["db1"]
@@ -119,7 +135,7 @@ class ProceduresTest(SiteCase):
 
     def replace_with_name(self):
         self.replace("host3")
-        self.maintain("Start", "Revoking the old certificate", "Distributing files")
+        self.maintain("Start")
         self.canopy("host3", "retention orders --max-age 30d")  # it still manages its group
 
     def balance(self):
@@ -149,7 +165,7 @@ class ProceduresTest(SiteCase):
         self.variables["host"] = name
         if seed:
             self.sh(f"sed -i s/{name}:7400/{seed}:7400/ etc/canopyd.toml")
-        self.maintain("Removing a name", "Distributing files")
+        self.maintain("Distributing files")
 
     def replace_under_another_name(self):
         self.machines["host3"].power_off()

@@ -127,9 +127,17 @@ class Containers(ReleaseCase):
         for container in podman.containers():
             run("podman", "exec", container, "canopy", "doctor")
 
+    def test_the_image_starts_on_loopback_and_contains_no_secret(self):
+        self.shell(f"docker run -d --name alone {podman.IMAGE}")
+        wait_until(lambda: "listening on 127.0.0.1:7400" in self.shell("docker logs alone 2>&1"),
+                   "the start")
+        self.assertEqual(self.shell("docker exec alone find /etc/canopy -type f"),
+                         "/etc/canopy/canopyd.toml\n")
+
     def test_compose(self):
         self.compose_up("Containers")
         self.assert_healthy()
+        secret = self.shell("docker exec canopy1 cat /etc/canopy/cluster/secret")
         run("podman", "healthcheck", "run", podman.containers()[0])
         watcher = self.nats("nats://127.0.0.1:4224")
         watcher.flush("SUB prices.eu 1")
@@ -147,6 +155,7 @@ class Containers(ReleaseCase):
         self.assertIn("canopy3:7400", self.follow("Commands and data"))
         self.assertEqual(podman.containers(), [])
         self.compose_up("Containers")
+        self.assertEqual(self.shell("docker exec canopy3 cat /etc/canopy/cluster/secret"), secret)
         self.assert_job_arrives("http://127.0.0.1:9326", queue)
         self.assertIn("kept\n", self.shell(f"{canopy} join log --from earliest --until-end"))
         self.assert_healthy()
@@ -164,34 +173,17 @@ class Containers(ReleaseCase):
     def test_compose_with_tokens(self):
         self.compose_up("Containers")  # the steps must replace running containers
         token = self.create_secrets()
-        self.compose_up("With Compose")
+        self.follow("With Compose")
         check = "Checking that strangers are refused"
         self.assertEqual(self.follow(check).splitlines(),
                          blocks("containers.md", check, "text").splitlines() * 3)
-        self.assertNotIn("anyone who can reach", self.shell("docker exec canopy1 canopy doctor"))
-        self.assert_job_arrives("http://127.0.0.1:9325", self.send_job("http://127.0.0.1:9324"))
-        self.assertEqual(http_status("http://127.0.0.1:9324/?Action=ListQueues"), 403)
-        self.assertTrue(self.nats("nats://127.0.0.1:4223", auth_token=token).info["auth_required"])
-        ring = "http://127.0.0.1:7482/v1/ring"
-        self.assertEqual((http_status(ring), http_status(ring, token)), (401, 200))
-        self.shell("sed -i s/^/new-/ private/secrets/tokens")
-        wait_until(lambda: http_status(ring, f"new-{token}") == 200, "the reload")
-        self.assertEqual(http_status(ring, token), 401)
-
-    def test_compose_with_tls_for_clients(self):
-        token = self.create_secrets()
-        self.follow("With Compose")
-        self.follow("Encrypting the clients' traffic")
-        authority = self.aws["verify"] = str(self.folder / "private/peers/pki/ca.pem")
+        authority = self.aws["verify"] = str(self.folder / "private/secrets/ca.pem")
         tls = ssl.create_default_context(cafile=authority)
-        for number in range(3):
-            console = f"https://localhost:{7480 + number}"
-            wait_until(lambda: http_status(f"{console}/readyz", tls=tls) == 200, console)
-            self.assertEqual(http_status(f"{console}/v1/ring", tls=tls), 401)
-            gateway = f"https://localhost:{9324 + number}"
-            self.assertEqual(http_status(f"{gateway}/?Action=ListQueues", tls=tls), 403)
         self.assert_healthy()
         self.assert_job_arrives("https://localhost:9325", self.send_job("https://localhost:9324"))
+        self.shell("echo new-$(cat private/secrets/tokens) >> private/secrets/tokens")
+        ring = "https://localhost:7482/v1/ring"
+        wait_until(lambda: http_status(ring, f"new-{token}", tls) == 200, "the reload")
 
         run("cc", SOURCE / "tests/system/nats/tls_failover.c",
             "-o", self.folder / "client", "-lnats")
@@ -230,14 +222,16 @@ class Containers(ReleaseCase):
     def test_kubernetes(self):
         token = self.create_secrets()
         objects = self.apply_manifest()
-        self.assertNotIn("ca.key", objects["Secret"]["canopy"]["data"])
+        self.assertCountEqual(objects["Secret"]["canopy"]["data"],
+                              ["tokens", "credentials", "server.pem", "server.key"])
         run("podman", "network", "create", kubernetes.NETWORK)
         pods = [f"canopy-{number}" for number in range(3)]
         container, *_ = [kubernetes.run_pod(objects, pod, self.folder) for pod in pods]
         service = "canopy-clients.canopy.svc"
         hosts = self.folder / "hosts"
-        hosts.write_text("".join(f"{podman.address_of(pod)} {pod} {alias}\n" for pod, alias
-                                 in zip(pods, (service, f"{service}.cluster.local", ""))))
+        hosts.write_text("".join(
+            f"{podman.address_of(pod)} {pod}.canopy.canopy.svc {alias}\n"
+            for pod, alias in zip(pods, (service, f"{service}.cluster.local", ""))))
         run("mount", "--bind", hosts, "/etc/hosts")
         self.addCleanup(run, "umount", "/etc/hosts")
         authority = self.aws["verify"] = str(self.folder / "private/pki/ca.pem")
@@ -246,7 +240,8 @@ class Containers(ReleaseCase):
         for pod in pods:
             for kind in "startup", "liveness", "readiness":
                 probe = container[f"{kind}Probe"]["httpGet"]
-                url = f"{probe['scheme']}://{pod}:{ports[probe['port']]}{probe['path']}"
+                address = f"{pod}.canopy.canopy.svc:{ports[probe['port']]}"
+                url = f"{probe['scheme']}://{address}{probe['path']}"
                 wait_until(lambda: http_status(url, tls=tls) == 200, url)
         self.assert_healthy()
 

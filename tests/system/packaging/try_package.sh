@@ -19,8 +19,11 @@ mount -t tmpfs tmpfs /run
 ip link set lo up
 
 dpkg --install --no-triggers "$1"
+[[ $(stat -c '%U:%G %a' /etc/canopy/cluster.secret) == "root:canopy 640" ]]
+secret=$(cat /etc/canopy/cluster.secret)
 sed -i 's/^#gateway =/gateway =/' /etc/canopy/canopyd.toml
-dpkg --install --no-triggers "$1"  # an upgrade keeps the configuration
+dpkg --install --no-triggers "$1"  # an upgrade keeps the configuration and the secret
+[[ $(cat /etc/canopy/cluster.secret) == "$secret" ]]
 
 # The check that the configuration recommends fails on a key that only root can read.
 read -ra check < <(sed -n 's/^# *sudo \(.*--check-config\)$/\1/p' /etc/canopy/canopyd.toml)
