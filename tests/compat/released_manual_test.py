@@ -26,6 +26,10 @@ class Step(NamedTuple):
 
 STEPS = [
     Step("the column `UNSEEN`", "docs/queues.md", "LATE  UNSEEN  LOST", "LATE  ...  LOST"),
+    Step("Give `--data` to the daemons that can found the cluster", "docs/getting-started.md",
+         "--control a.sock &", "--control a.sock --data a-data &"),
+    Step("Give `--data` to the daemons that can found the cluster", "docs/security.md",
+         "canopyd --name a --http", "canopyd --name a --data a-data --http"),
 ]
 
 

@@ -5,7 +5,7 @@ info:
   description: >-
     The routes of `canopyd --http`. `x-right` names the right that the bearer token needs.
     `work` and `inspect` include `watch`. A subscription needs `work` to take anycasts, or to use a
-    queue group or a consumer.
+    queue group or a consumer. The rights `send` and `queue` apply only to `canopy --server`.
     A route without a request body of its own also takes its parameters as a form or JSON body.
     Unknown query parameters and JSON fields are refused. Responses may gain fields.
 security: [{bearer: []}]
@@ -179,7 +179,9 @@ paths:
         - &manageGrant {name: manage, in: query, description: Like publish., schema: {type: string}}
       responses:
         "200":
-          description: The group exists. One that existed before keeps its settings.
+          description: >-
+            The group exists with the given settings. If it existed with others, the answer is
+            409 `conflict` instead. A setting that is left out accepts any value.
           content:
             application/json:
               schema:
@@ -188,7 +190,7 @@ paths:
                   existed: {type: boolean}
                   max_age_ms: {type: integer, description: In force in a durable group.}
                   max_size: {type: integer, description: Like max_age_ms.}
-                  warning: {type: string, description: What was not applied or looks mistyped.}
+                  warning: {type: string, description: What looks mistyped.}
         default: *error
   /v1/groups/{name}/access:
     get:
@@ -826,6 +828,9 @@ paths:
     get:
       operationId: getMetrics
       summary: Read the daemon's metrics
+      description: >-
+        Beyond loopback, this needs a token with the right `inspect`, unless the daemon has
+        `--trusted-network` or `--http-allow-anonymous`. It answers 401 or 403 otherwise.
       security: []
       responses: {"200": {description: Metrics in the Prometheus text format.}}
 components:
