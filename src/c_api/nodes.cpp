@@ -31,7 +31,7 @@ std::string lasting_name(const node::DaemonSettings& settings) {
     const json::value* name = stored.is_object() ? stored.as_object().if_contains("name") : nullptr;
     if (name != nullptr && name->is_string()) return std::string(name->as_string());
   }
-  return node::certified_name(settings.tls);
+  return node::certified_name({.tls = settings.tls});
 }
 
 std::string made_up_name(const node::DaemonSettings& settings) {

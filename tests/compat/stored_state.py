@@ -127,7 +127,7 @@ def read_durable_group(client, group):
 
 
 def read_definitions(client, phase):
-    """`create` with the stored settings changes nothing, and would name those that differ."""
+    """`create` with the stored settings changes nothing, and would fail if they differed."""
     group = f"recreated-{phase}"
     again = client.json("create", group, "--mode", "ordered", "--flow", "drop")
     return {"deletion": client.json("access", f"deleted-{phase}", status=1)["error"]["cause"],

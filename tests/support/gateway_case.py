@@ -1,7 +1,9 @@
 """A base class for tests that configure their own gateway and control how requests are signed."""
 
 import json
+import pathlib
 import subprocess
+import tempfile
 import unittest
 import urllib.parse
 
@@ -55,12 +57,16 @@ class GatewayCase(unittest.TestCase):
         self.daemon = self.enterContext(
             Gateway(self.folder, "--queue", "q", *arguments, data=data, **more))
 
+    def fresh_data(self):
+        return pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+
     def start_signed(self, *arguments, **more):
-        self.start("--credentials", self.keys, *arguments, **more)
+        self.start("--credentials", self.keys, *arguments, **{"data": self.fresh_data(), **more})
 
     def assert_refused_at_start(self, text, *arguments, data=False, **more):
         for name, mode in (("check", ["--check-config"]), ("start", [])):
-            daemon = Gateway(self.folder, *arguments, *mode, data=data, name=name, **more)
+            daemon = Gateway(self.folder, *arguments, *mode, data=data or self.fresh_data(),
+                             name=name, **more)
             self.addCleanup(daemon.close)
             daemon.error_log.unlink(missing_ok=True)
             self.assertIn(daemon.run(), (1, 2), daemon.errors())

@@ -33,11 +33,11 @@ struct NameRecord {
   // For an existing name, this counts its changes. For a deleted one, it is the time of the
   // deletion in minutes.
   std::uint32_t revision : 28 = 0;
-  // Some daemon may still lack this revision (peer/names/name_sync.hpp).
-  std::uint32_t unconfirmed : 1 = 0;
   std::uint32_t mode : 2 = 0;  // This is a wire::GroupMode.
   // The group is restricted, has been in this generation, or was when it was deleted.
   std::uint32_t restricted : 1 = 0;
+  // Some daemon may still lack this revision (peer/names/confirmer.hpp).
+  std::uint32_t unconfirmed : 1 = 0;
 
   bool exists() const noexcept { return generation > deleted_generation; }
   // Whether the name must not be used without its definition.

@@ -43,9 +43,9 @@ NameRecord read_record(const pb::NameRecord& entry) {
           entry.deleted_generation(),
           entry.list_mark(),
           entry.revision(),
-          entry.unconfirmed() ? 1U : 0U,
           entry.mode(),
-          entry.restricted() ? 1U : 0U};
+          entry.restricted() ? 1U : 0U,
+          entry.unconfirmed() ? 1U : 0U};
 }
 
 }  // namespace

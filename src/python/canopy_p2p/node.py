@@ -82,8 +82,8 @@ class Node:
         """Connects to a daemon with `server` or `control`, and otherwise starts a peer.
 
         A client also takes the keys of `ClientOptions`, such as `server_token` and `name`.
-        A peer takes the options of `canopyd`, such as `join`, `listen` and `secret_file`. By default it
-        makes up its name, and accepts connections from other hosts only if it joins one.
+        A peer takes the options of `canopyd`, such as `join`, `listen` and `secret_file`. By
+        default it makes up its name, and accepts connections from other hosts only if it joins one.
         """
         self._open(timeout, options).run()
 

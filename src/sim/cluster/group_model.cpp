@@ -85,8 +85,12 @@ void GroupModel::define(NodeIndex node, std::size_t group,
   if (!begin_change(node, group)) return;
   const auto done = [this, group](auto error, const auto&) { end_change(group, error); };
   if (groups_[group].acknowledged == 0) {
+    // A peer that has missed the deletion of an open group finds that one, and creates nothing.
+    const auto created = [this, group](auto error, const CreateResult& result) {
+      end_change(group, !error && result.existed ? errc::conflict : error);
+    };
     return cluster_.peer(node).admin().create({name_of(group), {}}, attempt(node, group, wish),
-                                              promise_to<CreateResult>(done));
+                                              promise_to<CreateResult>(created));
   }
   look_up(node, group, [=, this](const GroupDefinition& found) {
     if (!cluster_.serves(node) || !begin_change(node, group)) return;

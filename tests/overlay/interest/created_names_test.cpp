@@ -21,6 +21,7 @@ NameRecord random_record(Random& random) {
   record.list_mark = below(3);
   record.mode = 1 + below(3);
   record.restricted = below(2);
+  record.unconfirmed = below(2);
   return record;
 }
 

@@ -115,12 +115,17 @@ class PowerCuts(RestartCase):
         self.start_again(others, beside=[last])
         self.assertEqual(strangers.opened(), {})
 
-    def test_a_lone_survivor_serves_new_names_and_the_groups_that_it_holds(self):
+    def test_a_lone_survivor_serves_open_names_until_the_others_are_forgotten(self):
         survivor, *others = self.cluster(3)
         self.restrict(survivor, GROUPS[:3])
         self.create(survivor, ["a", "b", "c"], "mode=ordered")
         self.cut_power(others)
-        for group in "new", "a", "b", "c", *GROUPS[:3]:
+        self.wait_for_ring(survivor)
+        self.assert_delivers(survivor, survivor, "new")
+        self.assertIn("out of reach", survivor.cli("join", GROUPS[0], "--token-file",
+                                                   self.token_file, status=1))
+        survivor.cli("ring", "--forget", *(other.name for other in others))
+        for group in "a", "b", "c", *GROUPS[:3]:
             self.assert_delivers(survivor, survivor, group, "--token-file", self.token_file)
         self.assertEqual(self.call(survivor, GROUPS[0], "messages").result()[0], 403)
 
@@ -158,9 +163,8 @@ class ReturningHosts(RestartCase):
     def test_deleted_groups_stay_deleted_if_the_absent_host_boots_first(self):
         self.check_deletions_outlast_their_tombstones(boots_first=True)
 
-    def test_closed_names_stay_closed_on_an_absent_host_that_boots_first(self):
-        *others, absent = hosts = self.cluster(3, "--closed-names", "pay.0", "--closed-names",
-                                               "pay.1.>")
+    def test_changed_names_stay_closed_on_an_absent_host_that_boots_first(self):
+        *others, absent = hosts = self.cluster(3)
         revoked_file, revoked = self.group_token("revoked")
         both = f"{self.key},{revoked}"
         old, new = groups = ["pay.0", "pay.1.new"]
@@ -172,8 +176,9 @@ class ReturningHosts(RestartCase):
         self.cut_power(others)
 
         self.start_again([absent])
-        strangers = self.try_as_strangers(absent, groups, revoked_file)
-        self.assert_delivers(absent, absent, "other")
+        strangers = Strangers(self, absent, groups, revoked_file)
+        strangers.publish_and_create()
+        time.sleep(WATCH_S)
         self.start_again(others, beside=[absent])
         self.assertEqual(strangers.opened(), {})
         for group in groups:

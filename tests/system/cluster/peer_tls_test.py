@@ -222,7 +222,7 @@ class LinkTest(TlsCase):
     def test_incomplete_options_do_not_start_a_plain_daemon(self):
         (a,) = self.peers("a")
         complete = self.certify("a")
-        for arguments in (complete[:4], complete[2:], complete[6:], ["--tls-mode", "required"]):
+        for arguments in (complete[:4], complete[2:], complete[6:]):
             result = run(*a.command_with(*arguments))
             self.assertEqual(result.returncode, 2)
             self.assertIn("--tls-certificate and --tls-key", result.stderr)

@@ -119,7 +119,7 @@ class TlsSwitchTest(ClusterCase):
             senders = [pool.submit(load.publish), pool.submit(load.send)]
             try:
                 self.wait_for_progress(load)
-                self.roll(load, lambda peer: [*tls[peer], "--tls-mode", "optional"])
+                self.roll(load, lambda peer: [*tls[peer], "--allow-any-peer"])
                 self.roll(load, tls.get)
             finally:
                 load.stopped.set()

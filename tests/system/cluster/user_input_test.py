@@ -71,20 +71,11 @@ class Configuration(unittest.TestCase):
         self.assertEqual(self.check(CANOPY_LOG_LEVEL="", CANOPY_CONFIG="", CANOPY_NAME=" "),
                          self.check())
         for name in ("CANOPY_DATA", "CANOPY_CREDENTIALS", "CANOPY_GROUP_CREATORS",
-                     "CANOPY_CLOSED_NAMES"):
+                     "CANOPY_SECRET_FILE"):
             self.check(status=2, **{name: ""})
             self.assertIn(f"{name} is empty", self.errors)
         self.file.write_text('data = "d"')
         self.assertEqual(self.check("--config=file", CANOPY_DATA="")["data"], "d")
-
-    def test_closed_names_are_a_bounded_list_of_patterns(self):
-        self.file.write_text('closed-names = ["pay.>", "keys"]')
-        for arguments in (["--config=file"], ["--closed-names=pay.>", "--closed-names=keys"]):
-            self.assertEqual(self.check(*arguments)["closed-names"], ["pay.>", "keys"])
-        self.check("--closed-names=pay*", status=2)
-        self.assertIn("whole segment", self.errors)
-        self.check(*(f"--closed-names=n{number}" for number in range(65)), status=2)
-        self.assertIn("at most 64", self.errors)
 
     def test_variables_from_a_crlf_file(self):
         options = self.check(CANOPY_DATA="d\r", CANOPY_LEAF_SET=" 8\r", CANOPY_NAME="n\r")

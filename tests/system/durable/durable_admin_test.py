@@ -165,18 +165,16 @@ class Embedded(Managing, ClusterCase):
         (bridge,) = store.query("bridge", "list")["bridges"]
         self.assertEqual([bridge["lost"], bridge["duplicates"]], [0, 0])
 
-    def test_create_says_what_it_has_not_applied(self):
+    def test_create_fails_if_a_given_setting_differs(self):
         store, _ = self.pair("--max-size", "1MiB", "--allow-join", "peer:plain")
-        same = run(store, "create", "g", "--mode", "durable", "--max-size", "1MiB",
-                   "--flow", "auto")
-        self.assertEqual((same.stderr, json.loads(same.stdout).get("not_applied")), ("", None))
-        other = run(store, "create", "g", "--mode", "durable", "--max-age", "90d", "--flow", "drop",
-                    "--allow-join", "anyone")
-        answer = json.loads(other.stdout)
-        self.assertEqual(
-            (other.returncode, answer["max_age_ms"], answer["max_size"], answer["not_applied"]),
-            (0, 7 * DAY_MS, 1 << 20, ["max_age", "access", "flow"]))
-        self.assertRegex(other.stderr, "max size 1MiB.*not applied.*canopy retention")
+        create = ["create", "g", "--mode", "durable"]
+        store.cli(*create, "--max-size", "1MiB", "--flow", "auto")
+        for *setting, text in (("--max-age", "90d", "maximum age"), ("--flow", "drop", "flow"),
+                               ("--max-size", "0", "maximum size"),
+                               ("--allow-join", "anyone", "access list")):
+            self.assertIn(f"exists with another {text}", store.cli(*create, *setting, status=1))
+        kept = store.query(*create)
+        self.assertEqual((kept["max_age_ms"], kept["max_size"]), (7 * DAY_MS, 1 << 20))
 
     def test_a_time_that_has_not_come_is_awaited_briefly_or_refused(self):
         _, plain = self.pair()

@@ -131,7 +131,8 @@ class Cases:
     def test_the_flow_of_a_group(self):
         self.client.create("lossy", {"flow": "drop"})
         self.assertEqual(self.http.create("lossy", {"flow": "drop"}), {"existed": True})
-        self.assertEqual(self.http.create("lossy", {"flow": "auto"})["not_applied"], ["flow"])
+        self.assert_refused(self.daemon.call(group_path("lossy", "create") + "?flow=auto", ""),
+                            409, "another flow setting")
 
     def test_conflicts(self):
         self.client.create("plain", {})

@@ -113,16 +113,12 @@ class Verbs(WebCase):
                 self.assertEqual(call(self.b, "purge", group),
                                  {"removed": 2, "first": 6, "last": 5})
 
-    def test_create_names_the_settings_that_it_has_not_applied(self):
+    def test_create_accepts_the_settings_that_the_group_has(self):
         over_control(self.b, "create", "settled", mode="durable", join="peer:a,peer:b")
         limits = {"existed": True, "max_age_ms": 7 * 86_400_000, "max_size": 0}
         for call in PROTOCOLS:
             self.assertEqual(call(self.a, "create", "settled", mode="durable", max_age="7d",
                                   join="peer:b,peer:a"), limits)
-            answer = call(self.a, "create", "settled", mode="durable", max_age="90d", max_size="0",
-                          join="anyone")
-            self.assertRegex(answer.pop("warning"), "not applied.*set-retention.*set-access")
-            self.assertEqual(answer, {**limits, "not_applied": ["max_age", "access"]})
 
     def test_verbs_without_a_group(self):
         for call in PROTOCOLS:

@@ -152,15 +152,6 @@ class QueueScope(ClusterCase):
         b.call("DeleteQueue", "q")
         self.assertEqual(b.where("q")["owner"], "c")
 
-    def test_only_gateways_with_the_same_secret_share_queues(self):
-        for name, secret in (("a", "k" * 20), ("b", f"\ufeff {'k' * 20}\r\n\r\n"), ("c", "x" * 20)):
-            (self.folder / name).write_text(secret)
-            self.start(name, "--gateway-secret-file", self.folder / name)
-        a, b, c = self.gateways.values()
-        a.create("q")
-        self.assertEqual((b.names(), c.names()), (["q"], []))
-        self.assertTrue(a.says("--gateway-secret-file"))
-
 
 if __name__ == "__main__":
     unittest.main()
