@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from embedding_case import ENVIRONMENT, FROM_SOURCE
 from harness.cluster import network
+from harness.cluster.daemon import SECRET_FILE
 from harness.errors import NotAllowed
 from harness.full_run import FULL
 from harness.process import Process
@@ -105,7 +106,8 @@ class BehindNat(RingCase):
     def test_the_errors_of_peers_name_the_client_mode(self):
         seed = self.ring(5, host=PUBLIC)[0].peer_address()
         with self.assertLogs("canopy_p2p", "WARNING") as logs:
-            one, other = (self.node_at(home, join=seed, name=f"home{home}") for home in range(2))
+            one, other = (self.node_at(home, join=seed, name=f"home{home}", secret_file=SECRET_FILE)
+                          for home in range(2))
             wait_until(lambda: str(logs.output).count("the advertised address") >= 2, "the checks")
         self.assertRegex(str(logs.output), ADVICE)
         # What fails by itself depends on the peers' places in the ring, so these are made to fail.
@@ -136,7 +138,7 @@ class Bystanders(RingCase):
         self.groups = [f"g{number}" for number in range(30)]
         for group in self.groups[::2]:
             self.nodes[0].create(group, mode="ordered")
-        self.first_findings = {"certificate", "access"}  # the daemons lack TLS and tokens
+        self.first_findings = {"access"}  # the daemons lack tokens
 
     def findings(self):
         return {each["check"] for daemon in self.daemons

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from embedding_case import ENVIRONMENT, SYSTEM_PYTHON, EmbeddingCase
 from harness.cluster import network
+from harness.cluster.daemon import SECRET_FILE
 from harness.cluster.network import Network
 from harness.full_run import FULL, full_only
 from harness.paths import BIN, SOURCE
@@ -15,7 +16,7 @@ from harness.process import Process
 
 PROGRAMS = SOURCE / "tests/embedding/programs"
 PUBLISH = """import sys, canopy_p2p as canopy
-with canopy.Node(join=sys.argv[1] + ":7400") as node:
+with canopy.Node(join=sys.argv[1] + ":7400", secret_file="cluster.secret") as node:
     for number in sys.argv[2:]:
         node.publish("orders", number, ack="members")
 """
@@ -49,6 +50,7 @@ class Wheel(EmbeddingCase):
                          BIN.parent, ".")
         (wheel,) = self.folder.glob("canopy_p2p-*-py3-none-manylinux_2_*.whl")
         shutil.copytree(PROGRAMS, self.folder, dirs_exist_ok=True)
+        shutil.copy(SECRET_FILE, self.folder / "cluster.secret")
         self.run_program(*inside, *self.make_environment(inside, python), "install", "--no-index",
                          wheel.name)
         manual = self.folder / "venv/share/doc/canopy-p2p/docs"

@@ -45,9 +45,9 @@ class NetworkTest(ClusterCase):
         for peer, wildcard in zip(self.hosts("ab"), ("0.0.0.0:7400", "[::]:7400")):
             peer.listen = wildcard
             self.wait(lambda: "state UP" in run(*peer.before, "ip", "link").stdout, "the link")
-            peer.launch()
+            peer.launch("--allow-any-peer")
             self.wait_for_log(peer, f"bound to {wildcard}, advertised as {peer.address}\n")
-            self.wait_for_log(peer, "TLS is off")
+            self.wait_for_log(peer, "anyone who can reach the peer port can join")
 
     def test_a_wildcard_is_advertised_on_the_route_to_seeds_that_have_names(self):
         a, b = self.hosts("ab")

@@ -56,6 +56,11 @@ class TlsCase(ClusterCase):
         self.wait_for_log(peer, text)
         self.assertGreater(peer.counter(f"tls.refused.{kind}"), 0)
 
+    def certificate_warnings(self, peer):
+        findings = json.loads(peer.try_cli("doctor", "--json").stdout)["findings"]
+        return [each["message"] for each in findings
+                if (each["check"], each["severity"]) == ("certificate", "warning")]
+
     def reload(self, peer, outcome="tls.reloads"):
         before = peer.counter(outcome)
         peer.process.send_signal(signal.SIGHUP)
@@ -99,7 +104,10 @@ class LinkTest(TlsCase):
             arguments, text = cases[bad.name]
             bad.launch(*arguments, *joins([server]))
             self.assert_refusal(server, bad.name, text)
-            self.assert_refusal(client, bad.name, text)
+            if arguments:
+                self.assert_refusal(client, bad.name, text)
+            else:  # an unanswered handshake may have other causes, so it is not counted
+                self.wait_for_log(client, text)
             self.wait_for_log(bad, text)
             self.assertIn(("outbound", "error"), bad.problems())
             if arguments:
@@ -153,8 +161,10 @@ class LinkTest(TlsCase):
         self.reload(b)
         self.wait(lambda: a.counter("tls.links") == 1, "a new link")
         self.wait_for_ring(a, b)
-        for peer in (a, b):
-            self.assertNotIn(("certificate", "warning"), peer.problems())
+        # The warning about the refusals lasts for five minutes, but there is no other.
+        self.assertEqual(self.certificate_warnings(a), [])
+        self.assertEqual([text for text in self.certificate_warnings(b)
+                          if "tls.refused_by_peer" not in text], [])
         self.issue_with_openssl("b", validity="-startdate 20200101000000Z -days 7")
         self.reload(b)
         self.assertIn("peer 'b' expires", a.problems()["certificate", "warning"])

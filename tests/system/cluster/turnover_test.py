@@ -191,6 +191,10 @@ class Turnover(ClusterCase):
         self.revoke_and_delete()
         self.add_daemon()
         self.ring.pop(0).kill()
+        self.assertEqual(definitions_at(self.ring[0]), self.definitions)
+        # One of two is no majority, which a join of a restricted name needs.
+        self.wait_for_ring(*self.ring)
+        self.ring[0].cli("ring", "--forget", "p0")
         self.check_cluster()
 
 

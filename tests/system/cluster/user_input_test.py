@@ -93,10 +93,13 @@ class Configuration(unittest.TestCase):
                    CANOPY_GATEWAY_PORT_1_TCP_PORT="1", CANOPY_TOKEN="t")
         self.assertEqual(self.errors, "")
 
-    def test_credentials_warnings_and_size_limit(self):
-        arguments = ("--gateway=127.0.0.1:0", "--credentials=file")
-        self.file.write_bytes(BOM + b"[a]\n" + KEY + b"account_id = 111122223333\n")
+    def test_credentials_mistakes_and_size_limit(self):
+        arguments = ("--gateway=127.0.0.1:0", "--credentials=file", "--data=data")
+        self.file.write_bytes(BOM + b"[a]\n" + KEY + b"user = ci # a comment\n")
         self.check(*arguments)
+        self.assertRegex(self.errors, "warning.*line 4: .*count as part of user")
+        self.file.write_bytes(BOM + b"[a]\n" + KEY + b"account_id = 111122223333\n")
+        self.check(*arguments, status=1)
         self.assertRegex(self.errors, r"line 4: .*did you mean account\?")
         os.truncate(self.file, 3 << 30)
         self.check(*arguments, status=1)

@@ -22,8 +22,7 @@ slow = unittest.skipUnless(FULL, "runs with CANOPY_TEST_FULL=1")
 
 
 def problems(findings):
-    return [one for one in findings
-            if one["severity"] != "ok" and not one["message"].startswith("TLS is off")]
+    return [one for one in findings if one["severity"] != "ok"]
 
 
 def kinds(findings):

@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from diagnosis_case import DiagnosisCase, scrape, slow
+from harness.cluster.daemon import SECRET_FILE
 from harness.process import suspend
 from harness.reference import metrics
 from support.waiting import DEADLINE_S, until
@@ -25,8 +26,10 @@ class Losses(DiagnosisCase):
         names = {each.name for each in declared}
         self.assertEqual(len(names), len(declared))
         watched = [each for each in declared if each.check]
-        self.assertEqual({each.check for each in watched}, {"loss", "limit", "disk", "clock"})
-        a = self.daemon("all", *GATEWAY, "--queue-scope", "ring", "--nats", "127.0.0.1:0")
+        self.assertEqual({each.check for each in watched},
+                         {"loss", "limit", "disk", "clock", "certificate"})
+        a = self.daemon("all", *GATEWAY, "--queue-scope", "ring", "--nats", "127.0.0.1:0",
+                        "--secret-file", SECRET_FILE)
         exported = {re.sub(r"(_bucket|_sum|_count)?(\{.*)?$", "", name) for name in a.metrics()}
         self.assertEqual(exported - names, set())
         self.assertEqual({each.name for each in watched} - exported, set())

@@ -22,7 +22,8 @@ class Network(DiagnosisCase):
         peers = []
         for host, name in enumerate(names):
             address = self.network.address(host)
-            peers.append(self.daemon(name, *(["--join", peers[0].address] if peers else []),
+            peers.append(self.daemon(name, "--trusted-network",
+                                     *(["--join", peers[0].address] if peers else []),
                                      listen=f"{address}:7400", web=f"{address}:7480",
                                      before=self.network.before(host)))
         self.wait_for_ring(*peers)
@@ -61,7 +62,8 @@ class Network(DiagnosisCase):
         c.log.write_text("")
         c.start()
         c.wait_until_listening()
-        self.assert_diagnosis(c, MINORITY, "this peer is alone")
+        self.assert_diagnosis(c, [*MINORITY, "majority error"],
+                              "(?s)this peer is alone.*publishes and joins wait")
         self.split()
         self.wait_for_ring(a, b, c)
         self.assert_healthy(a, b, c)

@@ -196,8 +196,8 @@ class Peers(DiagnosisCase):
         for name, wildcard in (("v4", "0.0.0.0"), ("v6", "[::]")):
             a = self.daemon(name, "--gateway", f"{wildcard}:9324", "--allow-anonymous", "--nats",
                             f"{wildcard}:4222", "--advertise", "127.0.0.7:7400", "--topic", "t",
-                            "--queue", "q", "--subscription", "t sqs q", before=isolate,
-                            web=f"{wildcard}:7480", ready=False)
+                            "--queue", "q", "--subscription", "t sqs q", "--trusted-network",
+                            before=isolate, web=f"{wildcard}:7480", ready=False)
             until(lambda: "queues at" in a.output() and a.query("status")["ready"])
             base = "http://127.0.0.7:9324"
             self.assertEqual((a.queues_url(), a.nats_url()), (base, "nats://127.0.0.7:4222"))

@@ -213,8 +213,9 @@ class Embedded(Managing, ClusterCase):
                       ["purge", "g", "--before", "earliest"], ["purge", "g", "--before", ""]):
             self.assertIn("give", plain.cli(*words, status=2))
         store.create("jobs")
-        self.assertIn("literal name", run(store, "bridge", "add", "orders.*", "jobs").stderr)
-        self.assertIn("literal name", store.query("bridge", "list")["bridges"][0]["problem"])
+        self.assertRegex(run(store, "bridge", "add", "orders.*", "jobs").stderr,
+                         "no wildcard.*--subjects")
+        self.assertEqual(store.query("bridge", "list")["bridges"], [])
 
     def test_a_gateway_that_is_away_or_has_lost_its_data_is_named(self):
         def finding(peer):

@@ -52,7 +52,8 @@ class SplitTest(ClusterCase):
         a, a2, b, b2 = peers = self.start_ring(["a", "a2", "b", "b2"], ["a", "b"], *more)
         self.split(b, b2)
         for gateway in a, b:
-            gateway.cli("create", "orders", "--mode", "durable", "--subjects", "orders.>")
+            self.assertIn("applied, but is unconfirmed", gateway.cli(
+                "create", "orders", "--mode", "durable", "--subjects", "orders.>", status=1))
         b.cli("queue", "create", "copies")
         b.cli("bridge", "add", "orders", "copies")
         at_a, at_b = self.follow(a2, "orders"), self.follow(b2, "orders")

@@ -155,7 +155,7 @@ class Embedded(Peers, ClusterCase):
         self.assertIn("--mode durable", peer.cli("create", "h", "--max-age", "1d", status=2))
 
     def test_kills_of_the_owner_the_root_and_subscribers_lose_nothing(self):
-        source = self.peer("source")
+        source = self.peer("source", data=True)
         owner = self.peer("owner", gateway=True, data=True)
         root, reader = self.peer("root"), self.peer("reader", gateway=True, data=True)
         group = next(name for name in numbers(1, 999)
@@ -260,7 +260,7 @@ class OnPostgres(Peers, PostgresCase):
         self.wait(lambda: self.sql(copies) == before)
 
     def test_repeating_an_interrupted_creation_completes_it(self):
-        plain = self.peer("plain")
+        plain = self.peer("plain", data=True)
         a = self.start("a")
         group = next(name for name in numbers(1, 999)
                      if not plain.query("route", "--group", name)["hops"])
@@ -270,7 +270,10 @@ class OnPostgres(Peers, PostgresCase):
         self.wait(lambda: plain.succeeds("access", group))
         a.kill()
         self.sql("alter table canopy.entry drop constraint stuck")
-        self.assertTrue(self.start("b").query(*create)["existed"])
+        b = self.start("b")
+        self.assertIn("ring --forget a", b.cli(*create, status=1))
+        b.cli("ring", "--forget", "a")
+        self.assertTrue(b.query(*create)["existed"])
         self.assertEqual(plain.query("publish", group, "x")["position"], 1)
 
 

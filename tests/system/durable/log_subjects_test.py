@@ -125,9 +125,12 @@ class Subjects(Peers, ClusterCase):
             self.store.cli("publish", name, name)
         self.assertIn("denied", self.store.cli("publish", "o.closed", "refused", status=1))
         self.store.cli("publish", "o.closed", "end", "--token-file", writer)
-        self.assertEqual(take(self.plain, 2, "--from", 1, "--raw"), ["open", "end"])
-        self.assertEqual(take(self.plain, 4, "--from", 1, "--raw", group="trusted"),
+        # A reader with the token is shown all that was captured, and others only open groups.
+        replay = ("--from", 1, "--raw")
+        self.assertEqual(take(self.plain, 2, *replay, "--token-file", secret), ["open", "end"])
+        self.assertEqual(take(self.plain, 4, *replay, "--token-file", secret, group="trusted"),
                          ["open", "o.early", "o.late", "end"])
+        self.assertEqual(take(self.plain, 1, *replay, group="trusted"), ["end"])
 
     def test_a_publish_waits_for_an_absent_gateway_although_it_has_a_subscriber(self):
         self.create()

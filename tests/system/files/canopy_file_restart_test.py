@@ -25,16 +25,22 @@ class Restarts(FileCase):
         self.write("app/version", text)
         return self.ask(self.last, "file", "send", self.group, self.work / "app", *flags)["id"]
 
+    def start_until_current(self, into):
+        """Does not wait for the receiver to join."""
+        return self.start(into, self.first.client("file", "receive", self.group, "--into",
+                                                  self.work / into, "--until-current"))
+
     def version_in(self, folder):
         return (self.work / folder / "app/version").read_text()
 
-    def check_restart(self, how, *token, asks_early=False):
+    def check_restart(self, how, sign, *token, asks_early=False):
+        """`sign` is what the stale daemon or its receiver prints when the list is withheld."""
         holder = self.receiver(self.second, "holder", "--keep", "2")
         outdated = self.receiver(self.first, "outdated")
         self.release("1", "--require", "2", *token)
         outdated.terminate()
         until(self.first_remembers_the_others, "the peers to be saved")
-        self.stop(signal.SIGTERM, self.first)
+        self.stop(how, self.first)
         latest = self.release("2", *token)
         self.stop(how, self.last, self.second)
         holder.kill()
@@ -42,9 +48,9 @@ class Restarts(FileCase):
         self.launch(self.first)
         until(lambda: self.ring.peers_seen_by(self.first), "the stale daemon to be active")
         seen = len(self.first.output())
-        outdated = self.receiver(self.first, "outdated", "--until-current")
-        until(lambda: "may have a newer list" in self.first.output()[seen:]
-              or not outdated.is_running(), "the daemon to withhold its list")
+        outdated = self.start_until_current("outdated")
+        until(lambda: sign in self.first.output()[seen:] + outdated.output()
+              or not outdated.is_running(), lambda: f"{sign}: {outdated.output()}")
         self.assertTrue(outdated.is_running(), outdated.output())
         if asks_early:
             self.assertFalse(self.verify(status=1)["current"])
@@ -64,23 +70,23 @@ class Restarts(FileCase):
 
     def test_only_one_peer_may_publish(self):
         self.canopy(self.first, "create", self.group, "--allow-publish", "peer:peer-3")
-        self.check_restart(signal.SIGTERM)
+        self.check_restart(signal.SIGTERM, "still waiting to join")
 
     def test_only_a_token_may_publish(self):
         self.write("secret", "0123456789abcdef0123456789abcdef")
         secret = self.work / "secret"
         self.canopy(self.first, "create", self.group, "--allow-publish", f"token:{secret}")
-        self.check_restart(signal.SIGKILL, "--token-file", secret)
+        self.check_restart(signal.SIGKILL, "still waiting to join", "--token-file", secret)
 
     def test_nobody_has_created_the_group(self):
-        self.check_restart(signal.SIGKILL, asks_early=True)
+        self.check_restart(signal.SIGKILL, "may have a newer list", asks_early=True)
 
-    def test_only_a_receiver_that_requires_a_majority_waits_for_one(self):
+    def test_only_a_receiver_that_must_be_current_waits_for_a_majority(self):
         self.receiver(self.first, "holder")
         self.release("1")
         self.stop(signal.SIGKILL, self.second, self.last)
-        self.assert_exits(self.receiver(self.first, "any", "--until-current"))
-        new = self.receiver(self.first, "new", "--until-current", "--require-majority")
+        self.assert_exits(self.receiver(self.first, "any", "--count", "1"))
+        new = self.receiver(self.first, "new", "--until-current")
         warning = "a file receiver is waiting for a majority"
         until(lambda: warning in self.first.output() or not new.is_running(), "the warning")
         has_waited = new.is_running()

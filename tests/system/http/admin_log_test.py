@@ -43,8 +43,8 @@ class AdminLog(WebCase):
 
     def test_each_remote_command_that_needs_admin_is_logged_once(self):
         expected = {
-            "create g --mode durable --allow-manage anyone":
-                "create group='g' max_age='604800000ms' max_size='0'",
+            "create g --mode durable --max-age 7d --allow-manage anyone":
+                "create group='g' max_age='604800000ms'",
             "publish g text": None, "status": None, "purge g": "purge group='g'",
             "access g --allow-join peer:x": "set-access group='g'",
             "delete g": "delete group='g'", "queue create jobs": "CreateQueue QueueName='jobs'",

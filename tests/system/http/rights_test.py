@@ -369,7 +369,8 @@ class Lists(RightsCase):
             self.assertIn("is taken as one", self.run_program(*self.peer.client(*words)).stderr)
         with self.command("", "join a,b") as (_, line):
             self.assertIn("is taken as one", line)
-        for words in (["--group-operators", "peer:a;peer:b"], ["--join", "a,b:7400"]):
+        for words in (["--group-operators", "peer:a;peer:b"],
+                      ["--join", "a,b:7400", "--allow-any-peer"]):
             self.assertIn("is taken as one", self.check_config(*words).stderr)
         for route in ("create?mode=durable&subjects=c+d", "set-access?join=peer:a+peer:b"):
             self.assertIn("is taken as one", self.peer.ok(group_path("l3", route), "")["warning"])

@@ -32,7 +32,8 @@ class Tokens(NatsCase):
     def setUpClass(cls):
         super().setUpClass()
         cls.write_tokens(RIGHTS)
-        cls.start_ring("--http", "127.0.0.1:0", "--http-token-file", cls.folder / "tokens")
+        cls.start_ring("--http", "127.0.0.1:0", "--http-token-file", cls.folder / "tokens",
+                       first=("--data", cls.folder / "a"))
         (cls.folder / "member").touch(0o600)
         (cls.folder / "member").write_text(token("member"))
 
@@ -194,7 +195,7 @@ class Listener(NatsCase):
         self.assertEqual(self.daemons[0].counters()["nats.publishes_failed"], 0)
 
     def test_a_publish_to_a_deleted_group_fails_only_if_that_was_restricted(self):
-        self.alone()
+        self.alone("--data", self.folder / "deletions")
         for name in "gone", "wanted.a":
             self.canopy(0, "create", name, "--allow-join", "peer:somebody")
             self.canopy(0, "delete", name)

@@ -118,7 +118,7 @@ class MovingWorker(OutageCase):
 
 class WaitingFlush(OutageCase):
     def test_later_commands_pass_a_flush_that_waits_for_storage(self):
-        self.start_ring(ANONYMOUS, *PATIENT, names="ab")
+        self.start_ring(ANONYMOUS, *PATIENT, first=("--data", self.folder / "a"), names="ab")
         store = self.start("c", "--join", self.daemons[0].address, ANONYMOUS, *PATIENT,
                            "--gateway", "127.0.0.1:0", "--allow-anonymous",
                            "--data", self.folder / "c")

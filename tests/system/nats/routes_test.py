@@ -13,7 +13,7 @@ class Routes(NatsCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.start_ring(ANONYMOUS)
+        cls.start_ring(ANONYMOUS, first=("--data", cls.folder / "a"))
 
     def tree(self, group):
         return self.daemons[0].query("tree", group)

@@ -23,7 +23,7 @@ class SilentDaemon(NatsCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.start_ring(ANONYMOUS, *PATIENT)
+        cls.start_ring(ANONYMOUS, *PATIENT, first=("--data", cls.folder / "a"))
 
     def roles(self):
         for silent in range(3):

@@ -277,8 +277,8 @@ class TokenTest(DaemonCase):
                                     ([token, f"g={token}"], 0, "")):
             options = [word for file in files for word in ("--bridge-token-file", file)]
             result = subprocess.run([BIN / "canopyd", "--gateway", "127.0.0.1:0", *options,
-                                     "--check-config"], capture_output=True, text=True,
-                                    timeout=DEADLINE_S, check=False)
+                                     "--allow-anonymous", "--check-config"],
+                                    capture_output=True, text=True, timeout=DEADLINE_S, check=False)
             self.assertEqual(result.returncode, status, result)
             self.assertIn(text, result.stderr)
 

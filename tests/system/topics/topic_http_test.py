@@ -51,16 +51,16 @@ class Http(TopicCase):
     def setUpClass(cls):
         cls.template = cls.enterClassContext(temporary_folder()) / "data"
 
-    def start(self, *arguments):
+    def start(self, *arguments, **more):
         """Generating the signing key is slow, so a quick run copies a directory that has one."""
         if FULL or os.environ.get("CANOPY_TEST_POSTGRES"):
-            super().start(*arguments)
+            super().start(*arguments, **more)
             return
         if not self.template.exists():
             self.make_template()
         data = shutil.copytree(self.template, self.enterContext(temporary_folder()) / "data")
         self.addCleanup(lambda: self.daemon.kill())  # before its directory is removed
-        super().start(*arguments, data=data)
+        super().start(*arguments, **more | {"data": data})
 
     def make_template(self):
         super().start(data=self.template)
@@ -86,7 +86,7 @@ class Http(TopicCase):
         return arn
 
     def test_the_life_of_a_subscription_through_unsigned_links(self):
-        self.start_signed()
+        self.start_signed("--sns-http-allow", "127.0.0.1")
         arn = self.request_subscription(
             self.endpoint.url + "/a", RawMessageDelivery="true",
             DeliveryPolicy='{"requestPolicy": {"headerContentType": "application/json"}}')

@@ -71,10 +71,10 @@ class Operation(TopicCase):
         refusal = "the policy of the queue 'q' does not admit the topic"
         declared = ["--credentials", self.keys, "--subscription", "t sqs q"]
         check = Gateway(self.folder, "--queue", "q", "--topic", "t", *declared, "--check-config",
-                        data=False, name="check")
+                        name="check")
         self.assertEqual(check.run(), 0)
         self.assertIn(refusal, check.errors())
-        self.start(*declared)
+        self.start(*declared, data=True)
         self.assert_logged(refusal)
         self.assertIn(refusal, self.topic("subscribe", "t", "sqs", "q")["warning"])
         self.assertIn("'none' does not exist",
@@ -183,7 +183,7 @@ class Groups(TopicCase):
         self.assertNotIn("topic:", self.canopy("bridge", "list"))
 
     def test_clients_do_not_inherit_the_right_to_publish(self):
-        self.start()
+        self.start(data=True)
         self.canopy("create", "closed", "--allow-publish", "peer:a")
         for group in ("closed", "open"):
             self.canopy("bridge", "add", group, "q")

@@ -152,7 +152,10 @@ def start_daemons(run: Deployment, hosts: Sequence[int], own_flags: Sequence[str
             for option, path in zip(("--tls-ca", "--tls-certificate", "--tls-key"), files):
                 flags += [option, str(path)]
         if host in run.row.gateway_hosts():
-            flags += ["--gateway", ANY_PORT, "--data", str(SCRATCH / host_name(host))]
+            flags += ["--gateway", ANY_PORT]
+        # A durable group also needs a founder that stores its name.
+        if run.row.gateway_hosts() and host in (first, *run.row.gateway_hosts()):
+            flags += ["--data", str(SCRATCH / host_name(host))]
         run.daemons[host] = run.add(host, Daemon(
             host_name(host), SCRATCH, run.programs, [*flags, *run.row.daemon_flags], endpoint(host),
             before=["env", "CANOPY_ALLOW_ANY_PEER=true"] if run.row.unencrypted else [],

@@ -19,6 +19,14 @@ def expect_messages(daemon: Daemon, group: str, expected: list[str]) -> None:
         raise Failure(f"{daemon.name} read {found} from {group}, instead of {expected}")
 
 
+def create_unconfirmed(daemon: Daemon, group: str) -> None:
+    """The creation takes effect on this side of the split, but the other cannot confirm it."""
+    command = daemon.client("create", group, "--mode", "durable", "--subjects", f"{group}.>")
+    result = subprocess.run(command, capture_output=True, text=True)
+    if "applied, but is unconfirmed" not in result.stderr:
+        raise daemon.failure(f"did not report {group} as unconfirmed: {result}")
+
+
 def check_rival_logs(testbed: Testbed, host: int, group: str) -> None:
     """Adds a gateway with an embedded store. `host` also decides which log is the older one."""
     ring = testbed.ring
@@ -32,7 +40,7 @@ def check_rival_logs(testbed: Testbed, host: int, group: str) -> None:
     wait_until(lambda: ring.peers_seen_by(guest) == 1 and ring.is_complete(), "the ring to split")
     older, newer = (guest, ring.daemons[host]) if host % 2 else (ring.daemons[host], guest)
     for daemon in older, newer:
-        daemon.query("create", group, "--mode", "durable", "--subjects", f"{group}.>")
+        create_unconfirmed(daemon, group)
         daemon.query("publish", f"{group}.a", daemon.name, "--require-storage")
     testbed.reconnect()
 
