@@ -56,6 +56,7 @@ endif()
 
 # A new build has no record of times, and a long test that starts late would end alone.
 canopy_test_properties(COST 40 FILES
+  system/cluster/confirmed_changes_test.py
   compat/stored_data_test.py
   system/console/console_actions_test.py
   system/console/console_test.py

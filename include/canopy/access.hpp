@@ -88,6 +88,8 @@ struct GroupDefinition {
   std::optional<AccessList> access;
   std::uint64_t access_version = 0;  // names this version of the list; not ordered
   std::string created_by = {};       // the name of that peer; empty if it is not known
+  // Its latest change has not succeeded, so a daemon that is out of reach may lack it.
+  bool unconfirmed = false;
 };
 
 // One entry as people write it: "peer:NAME", "id:HEX" (40 digits), "key:HEX" (64

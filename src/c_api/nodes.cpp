@@ -193,7 +193,7 @@ void check_started(NodeState& state, const NodeOptions& options,
     throw CallError(
         CANOPY_TIMED_OUT,
         fmt::format("the node has not joined its cluster in time: check that a peer is "
-                    "running at {}; the log has the details",
+                    "running at {}, and has the same secret file; the log has the details",
                     options.join.empty() ? "its earlier addresses"
                                          : fmt::to_string(fmt::join(options.join, ", "))));
   if (!error) return;

@@ -38,6 +38,8 @@ class NodeTest : public testing::Test {
     runner_.join();
   }
 
+  const ScratchDirectory scratch_;
+
   NodeOptions options(const std::string& name) const {
     NodeOptions options;
     options.name = name;
@@ -50,8 +52,10 @@ class NodeTest : public testing::Test {
     return *nodes_.back();
   }
 
-  Node& start(const std::string& name) {
-    Node& node = add(options(name));
+  Node& start(const std::string& name, const std::string& data_directory = {}) {
+    NodeOptions chosen = options(name);
+    chosen.data_directory = data_directory;
+    Node& node = add(chosen);
     wait(node.async_start(use_future));
     return node;
   }
@@ -171,7 +175,7 @@ TEST_F(NodeTest, ASentPublishIgnoresTotalCancellationButNotTerminal) {
 }
 
 TEST_F(NodeTest, AccessListsSayWhoJoinsPublishesAndManages) {
-  Node& first = start("a");
+  Node& first = start("a", scratch_.path());
   Node& second = start("b");
   const std::string secret = make_token();
   CreateOptions closed;
@@ -216,7 +220,7 @@ TEST_F(NodeTest, AccessListsSayWhoJoinsPublishesAndManages) {
 }
 
 TEST_F(NodeTest, JoinsAtOnceWithDifferentTokensEachCount) {
-  Node& node = start("a");
+  Node& node = start("a", scratch_.path());
   const std::string secret = make_token();
   CreateOptions closed;
   closed.access.join = {false, {}, {token_id(secret)}};

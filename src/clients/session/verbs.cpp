@@ -68,6 +68,7 @@ json::object describe_access(const GroupDefinition& group) {
   json::object result{{"group_id", group.id.to_hex()},
                       {"mode", to_string(group.mode)},
                       {"created", group.created},
+                      {"unconfirmed", group.unconfirmed},
                       {"version", std::to_string(group.access_version)}};
   if (!group.created_by.empty()) {
     result["created_by"] = group.created_by;

@@ -59,7 +59,8 @@ bool apply_setting(Profile& profile, const ProfileSetting& setting) {
   const std::string_view value = trim_blanks(setting.value);
   if (value.find('\n') != std::string_view::npos)
     refuse(setting.line, setting.name + " continues on an indented line: keep it on one line");
-  if (value.empty()) refuse(setting.line, setting.name + " is empty: give a value, or remove it");
+  if (value.empty() || (setting.name == "user" && value.find_first_of("#;") == 0))
+    refuse(setting.line, setting.name + " is empty: give a value, or remove it");
   const std::string_view bare = without_inline_comment(value);
   if (setting.name == "aws_access_key_id") {
     profile.key_id = bare;

@@ -51,7 +51,7 @@ void GonePeers::arrived(const PeerDescriptor& peer, MonoTime now) {
     return;
   }
   if (newcomers_.size() == size_max) newcomers_.erase(newcomers_.begin());
-  newcomers_.push_back({peer.id, peer.incarnation, now, is_self});
+  newcomers_.push_back({peer.incarnation, now, is_self});
 }
 
 void GonePeers::add(const PeerDescriptor& peer, GonePeer::Reason reason, MonoTime now) {
@@ -67,26 +67,25 @@ void GonePeers::add(const PeerDescriptor& peer, GonePeer::Reason reason, MonoTim
   } else if (is_large_ring(now)) {
     judge_burst(now);
   } else {
-    // A newcomer that fails together with others was cut off with them, and has replaced nobody.
-    std::erase_if(newcomers_, [&](const Newcomer& one) { return one.id == peer.id; });
+    // If no neighbour is left, the newcomers were cut off with the peers that they seemed to
+    // replace.
     for (GonePeer& gone : peers_)
-      if (gone.replacement == peer.id && now <= gone.since + 2 * config_.detection_time)
+      if (neighbors_.empty() && has_failed(gone) && now <= gone.since + 2 * config_.detection_time)
         gone.replaced = false;
-    take_newcomer_for(peers_.back(), now);
+    peers_.back().replaced = take_newcomer_for(peer, now);
   }
 }
 
 // Of the peers that arrived before the failure, only the last counts. The others were growth.
-void GonePeers::take_newcomer_for(GonePeer& failed, MonoTime now) {
+bool GonePeers::take_newcomer_for(const PeerDescriptor& failed, MonoTime now) {
   std::erase_if(newcomers_, [now](const Newcomer& one) { return one.since + overlap_max < now; });
   while (newcomers_.size() > 1 && newcomers_[1].since + config_.detection_time < now)
     newcomers_.erase(newcomers_.begin());
   const auto younger = std::ranges::find_if(
-      newcomers_, [&](const Newcomer& one) { return one.incarnation > failed.peer.incarnation; });
-  if (younger == newcomers_.end() || neighbors_.empty()) return;
-  failed.replaced = true;
-  failed.replacement = younger->id;
+      newcomers_, [&](const Newcomer& one) { return one.incarnation > failed.incarnation; });
+  if (younger == newcomers_.end() || neighbors_.empty()) return false;
   newcomers_.erase(younger);
+  return true;
 }
 
 // In a large ring, replacements arrive out of sight. A split takes many neighbours at once.

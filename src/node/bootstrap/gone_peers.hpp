@@ -29,7 +29,6 @@ struct GonePeer {
   bool replaced = false;  // the ring has not shrunk through its absence
   bool ended = false;     // its host answers without it
   bool said_goodbye = false;
-  Id replacement = {};  // the newcomer that `replaced` relies on, if it arrived before the failure
 };
 
 // Whether it is a lasting peer that has failed, and has not been replaced.
@@ -75,14 +74,13 @@ class GonePeers {
 
   // A peer that has not replaced another yet.
   struct Newcomer {
-    Id id;
     std::uint64_t incarnation = 0;
     MonoTime since;
     bool is_self = false;
   };
 
   bool is_large_ring(MonoTime now) const { return now < large_until_; }
-  void take_newcomer_for(GonePeer& failed, MonoTime now);
+  bool take_newcomer_for(const PeerDescriptor& failed, MonoTime now);
   void judge_burst(MonoTime now);
 
   Config config_;

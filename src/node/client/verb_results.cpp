@@ -161,7 +161,8 @@ GroupDefinition definition_in(const GroupName& group, const Json& result) {
                         flag_at(result, "created"),
                         {},
                         read_decimal<std::uint64_t>(text_at(result, "version")).value(),
-                        text_at(result, "created_by")};
+                        text_at(result, "created_by"),
+                        flag_at(result, "unconfirmed")};
   if (found.access_version != 0)
     found.access = {grant_at(result, "publish"), grant_at(result, "join"),
                     grant_at(result, "manage")};

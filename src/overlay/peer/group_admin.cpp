@@ -197,12 +197,13 @@ void GroupAdmin::finish_create(const wire::GroupName& name, const CreateOptions&
 
 scribe::StateCompletion GroupAdmin::tells(
     const std::shared_ptr<Promise<GroupDefinition>>& done) const {
-  return [done](boost::system::error_code error, const wire::GroupState& state) {
+  return [this, done](boost::system::error_code error, const wire::GroupState& state) {
     GroupDefinition group;
     group.name = to_group_name(state.name);
     group.id = to_key(state.group);
     group.mode = static_cast<GroupMode>(state.mode);
     group.created = state.created;
+    group.unconfirmed = state.created && confirmer_.is_unconfirmed(state.name);
     if (state.created && is_valid_name(state.created_by)) group.created_by = state.created_by;
     if (state.access) {
       group.access = to_access_list(*state.access);

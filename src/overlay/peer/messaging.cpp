@@ -58,7 +58,8 @@ void Messaging::join(const GroupName& group, JoinOptions options,
   if (options.until) options.accept_anycast = false;  // they have no position
   if (const auto* direct = std::get_if<peer::DirectJoin>(&*kind)) {
     options.accept_anycast = true;
-    queue_members_.join(direct->filter, options, std::move(done));
+    if (options.pattern || !node_.refuse_closed(done, name))
+      queue_members_.join(direct->filter, options, std::move(done));
   } else if (std::holds_alternative<peer::PatternJoin>(*kind)) {
     patterns_.join(name, std::move(options), std::move(done));
   } else if (!node_.refuse_closed(done, name)) {

@@ -223,9 +223,9 @@ scribe::RingStanding Peer::ring_standing() {
 
 bool Peer::is_closed(const wire::GroupName& name) {
   const interest::CreatedNames& names = interest_.names().names();
-  return names.protects_any() &&
-         names.restriction_of(interest::hash_name(name.creator, name.name)) != 0 &&
-         ring_standing().is_minority();
+  if (!names.protects_any()) return false;
+  const std::uint64_t hash = interest::hash_name(name.creator, name.name);
+  return names.protects(hash) && names.restriction_of(hash) != 0 && ring_standing().is_minority();
 }
 
 // Gateways need their own group before any user's, and it is never restricted.

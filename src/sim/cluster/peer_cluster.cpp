@@ -276,7 +276,8 @@ boost::system::error_code PeerCluster::create(NodeIndex node, const std::string&
   processes_[node]->peer().admin().create(
       {name, {}}, options,
       promise_to<CreateResult>([&](auto error, const CreateResult&) { result = error; }));
-  if (!await(result)) (history_.groups[name] = group).created_at = now();
+  if (!await(result) || *result == errc::unconfirmed)
+    (history_.groups[name] = group).created_at = now();
   return *result;
 }
 

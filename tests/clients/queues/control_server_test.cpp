@@ -128,6 +128,7 @@ class ControlServerTest : public testing::Test {
     serve();
     GatewayOptions options;
     options.listen = "127.0.0.1:0";
+    options.allow_anonymous = true;
     options.queues = {{"jobs"}};
     gateway.emplace(*node, options);
     hub->queues = std::make_shared<clients::GatewayQueues>(io, *gateway);

@@ -34,8 +34,6 @@ TEST(CredentialsFile, ReadsFilesWrittenForTheAwsCli) {
 
 TEST(CredentialsFile, WarnsAboutLikelyMistakesWithoutShowingValues) {
   for (const char* text : {
-           "[a]\n@account_id = hidden",
-           "[a]\n@aws_secret_access_key = hidden",
            "[a]\n\naws_access_key_id = A\naws_secret_access_key = \"hidden\"",
            "[a]\n\naws_access_key_id = A\naws_secret_access_key = hidden # old",
        }) {
@@ -43,6 +41,21 @@ TEST(CredentialsFile, WarnsAboutLikelyMistakesWithoutShowingValues) {
     ASSERT_EQ(credentials.warnings().size(), 1U) << text;
     EXPECT_TRUE(credentials.warnings()[0].starts_with("credentials, line 4: ")) << text;
     EXPECT_EQ(credentials.warnings()[0].find("hidden"), std::string::npos) << text;
+  }
+}
+
+TEST(CredentialsFile, RefusesASettingThatWouldBeDroppedWithoutShowingValues) {
+  for (const char* text : {"[a]\n@account_id = hidden", "[a]\n@aws_secret_access_key = hidden",
+                           "[a]\n@user =", "[a]\n@usr = hidden", "[a]\n@user = # hidden",
+                           "[a]\n\n\nuser = hidden\n[b]\n@"}) {
+    try {
+      parse_with_key(text);
+      ADD_FAILURE() << text;
+    } catch (const std::runtime_error& error) {
+      const std::string message = error.what();
+      EXPECT_TRUE(message.starts_with("credentials, line 4: ")) << message;
+      EXPECT_EQ(message.find("hidden"), std::string::npos) << message;
+    }
   }
 }
 

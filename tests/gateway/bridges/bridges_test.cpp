@@ -86,9 +86,10 @@ class BridgesTest : public testing::Test {
   }
   ~BridgesTest() override { bridges_->stop({}); }
 
-  static NodeOptions options() {
+  NodeOptions options() const {
     NodeOptions options;
     options.name = "a";
+    options.data_directory = node_directory_.path();
     return options;
   }
 
@@ -143,6 +144,7 @@ class BridgesTest : public testing::Test {
   }
 
   asio::io_context io_;
+  const ScratchDirectory node_directory_;
   std::shared_ptr<NodeCore> core_ = std::make_shared<NodeCore>(io_.get_executor(), options());
   NodeRef node_{core_, io_.get_executor()};
   FakeQueues queues_;

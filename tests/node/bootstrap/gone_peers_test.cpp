@@ -139,6 +139,13 @@ TEST_F(GonePeersTest, ASideWithoutAMajorityNeverForgetsASplit) {
   }
 }
 
+TEST_F(GonePeersTest, NewcomersThatFailTogetherReplaceNobody) {
+  TurnoverView view(0);
+  for (int count = 0; count < 3; ++count) view.start();
+  for (int count = 0; count < 3; ++count) view.end();
+  EXPECT_EQ(std::ranges::count_if(view.gone.list(view.now), is_vacancy), 3);
+}
+
 TEST_F(GonePeersTest, ALargeRingSuspectsASplitAfterManyFailuresAtOnce) {
   TurnoverView view(16);
   for (int lost = 1; lost <= 8; ++lost) {

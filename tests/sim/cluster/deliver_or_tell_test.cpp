@@ -226,7 +226,7 @@ TEST_P(UnorderedSide, ItsSubscribersAreToldOfTheOrderedMessagesOfTheOtherSide) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   cluster->cut(GetParam() ? std::vector<NodeIndex>{2, 3, root} : std::vector<NodeIndex>{2, 3}, 50s);
   cluster->run_for(42s);  // until the minority no longer waits
-  ASSERT_FALSE(cluster->create(0, "g", {GroupMode::ordered}));
+  ASSERT_EQ(cluster->create(0, "g", {GroupMode::ordered}), errc::unconfirmed);
   const VirtualSubscriber& one = join(2, "g");
   const VirtualSubscriber& other = join(3, "g");
   publish_for(1s, 1, "g");

@@ -72,7 +72,9 @@ class GroupChanges : public ClusterFixture {
       strike(random, victim == Victim::root ? root : table_parent().value_or(root));
     }
     cluster->run_for(Duration(random.below(random.chance(0.5) ? 50'000 : 5'000'000)));
-    if (apply(change)) return false;
+    // Without the victim the change is unconfirmed, but it still binds the peers of the ring.
+    if (const auto error = apply(change); error && error_cause(error) != ErrorCause::out_of_reach)
+      return false;
     const std::size_t first = sent().size();
     cluster->run_for(10s);
     for (const SubscriberRecord& subscriber : cluster->history().subscribers) {

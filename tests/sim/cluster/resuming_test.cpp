@@ -186,7 +186,7 @@ TEST_F(Resuming, AGroupIsCreatedWhileItsSubscriberIsAway) {
     publish_in_turn();
     cluster->kill(2);
     publish_in_turn();
-    ASSERT_FALSE(cluster->create(1, "news", {mode}));
+    ASSERT_EQ(cluster->create(1, "news", {mode}), errc::unconfirmed);
     for (const NodeIndex node : {4U, 5U}) {
       publish_in_turn();
       member.resume(node);

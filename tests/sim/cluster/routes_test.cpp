@@ -186,7 +186,7 @@ TEST_F(Routes, APublisherThatWasPausedDoesNotBypassANewLog) {
   publish_for(1s, 1, "a");
   cluster->pause(1, 20s);
   cluster->run_for(8s);
-  ASSERT_FALSE(cluster->create(0, "a", {GroupMode::durable}));
+  ASSERT_EQ(cluster->create(0, "a", {GroupMode::durable}), errc::unconfirmed);
   while (!cluster->serves(1)) cluster->run_for(100us);
   cluster->send(1, {"a"});
   cluster->run_for(10s);

@@ -24,7 +24,7 @@ TEST_F(StaleDefinition, ARootStopsServingWhenItLearnsOfALaterList) {
   ASSERT_FALSE(cluster->create(distant, "g", {}));
   cluster->kill(first_root);
   cluster->run_for(6s);
-  ASSERT_FALSE(cluster->forbid_publishing(distant, "g"));
+  ASSERT_EQ(cluster->forbid_publishing(distant, "g"), errc::unconfirmed);
   for (NodeIndex node = 0; node <= distant; ++node)
     if (node != first_root) cluster->kill(node);
   cluster->restart(first_root);
@@ -45,7 +45,7 @@ TEST_F(StaleDefinition, AGatewayThatReturnsGetsNoMessageThatTheLatestListForbids
   ASSERT_FALSE(cluster->create(distant, "g", {GroupMode::durable}));
   cluster->cut({0}, 25s);
   cluster->run_for(6s);
-  ASSERT_FALSE(cluster->forbid_publishing(distant, "g"));
+  ASSERT_EQ(cluster->forbid_publishing(distant, "g"), errc::unconfirmed);
   cluster->send(3, {"g"});
   cluster->run_for(25s);
   EXPECT_EQ(sent().front().error, errc::denied);
@@ -54,7 +54,7 @@ TEST_F(StaleDefinition, AGatewayThatReturnsGetsNoMessageThatTheLatestListForbids
 TEST_F(StaleDefinition, AMinorityCannotDeleteAGroupThatTheMajorityHasCreated) {
   cluster->cut({distant}, 20s);
   cluster->run_for(8s);
-  ASSERT_FALSE(cluster->create(0, "g", {GroupMode::durable}));
+  ASSERT_EQ(cluster->create(0, "g", {GroupMode::durable}), errc::unconfirmed);
   ASSERT_FALSE(cluster->create(distant, "g", {}));
   EXPECT_EQ(cluster->remove(distant, "g"), errc::unavailable);
   cluster->run_for(30s);

@@ -68,12 +68,12 @@ class StoredCatalogs : public ClusterFixture {
     run_until([&] { return is_over; });
   }
 
-  void restrict_to(NodeIndex publisher) {
+  void restrict_to(NodeIndex publisher, boost::system::error_code expected = {}) {
     CreateOptions options;
     options.access.publish = {false, {node::to_key(cluster->simulation().id(publisher))}};
     cluster->peer(0).admin().create(
         {"g", {}}, options,
-        promise_to<CreateResult>([](auto error, const auto&) { EXPECT_FALSE(error); }));
+        promise_to<CreateResult>([=](auto error, const auto&) { EXPECT_EQ(error, expected); }));
     cluster->run_for(1s);
   }
 
@@ -203,7 +203,7 @@ TEST_F(StoredCatalogs, TheFirstAccessListRevokesTheCopyOfAnAbsentStranger) {
   publish(2, catalog(1));
   cluster->kill(2);
   cluster->run_for(20s);
-  restrict_to(1);
+  restrict_to(1, errc::unconfirmed);
   restart_all();
   EXPECT_EQ(read_at(2), Texts{"none"});
 }
@@ -214,8 +214,8 @@ TEST_F(StoredCatalogs, ADeletionRevokesTheCopyOfAnAbsentPeer) {
   publish(1, catalog(1));
   cluster->kill(1);
   cluster->run_for(20s);
-  ASSERT_FALSE(cluster->remove(0, "g"));
-  restrict_to(1);
+  ASSERT_EQ(cluster->remove(0, "g"), errc::unconfirmed);
+  restrict_to(1, errc::unconfirmed);
   restart_all();
   EXPECT_EQ(read_at(1), Texts{"none"});
   for (auto& [node, disk] : disks) EXPECT_EQ(disk[PeerCluster::id_of("g")], "");

@@ -95,7 +95,7 @@ class ReturningPeer : public ClusterFixture,
   }
 
   // Half of the groups also have a subscriber on `other`.
-  void add_groups(NodeIndex other) {
+  void add_groups(NodeIndex other, boost::system::error_code ordered_result = {}) {
     for (int i = 0; i < 12; ++i) {
       std::string name = "g" + std::to_string(names.size());
       if (i % 3 == 2) {
@@ -104,7 +104,8 @@ class ReturningPeer : public ClusterFixture,
       } else {
         names.push_back(name);
         const GroupMode mode = i % 3 == 0 ? GroupMode::ordered : GroupMode::best_effort;
-        ASSERT_FALSE(cluster->create(publisher, name, {mode}));
+        ASSERT_EQ(cluster->create(publisher, name, {mode}),
+                  mode == GroupMode::ordered ? ordered_result : boost::system::error_code());
       }
       subscribers.push_back(&join(member, name).record());
       if (i % 2 == 0) join(other, name);
@@ -165,7 +166,7 @@ TEST_P(ReturningPeer, CausesNoLossAndNoReportInGroupsThatKeptTheirRoot) {
 TEST_P(ReturningPeer, DoesNotSwallowTheMessagesOfANewPublisher) {
   add_groups(absent);
   cut_off({absent});
-  add_groups(member);
+  add_groups(member, errc::unconfirmed);
   expect_complete_stream(50ms);
 }
 

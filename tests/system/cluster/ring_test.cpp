@@ -1,12 +1,16 @@
 // Rings of daemons that were all started at the same moment by one contact.
 #include <chrono>
+#include <fstream>
 #include <iostream>
 
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <canopy/access.hpp>
+
 #include "support/cluster/cluster.hpp"
 #include "support/cluster/figures.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::system_test {
 namespace {
@@ -90,9 +94,15 @@ TEST(Ring, TakesADaemonBackThatHungForAWhile) {
 }
 
 TEST(Ring, SpansAddressFamiliesAndWildcards) {
+  const ScratchDirectory directory;
+  const std::string secret = directory.path() + "/secret";
+  std::ofstream(secret) << make_token();
   Cluster cluster;
   for (const char* listen : {"127.0.0.1:0", "[::1]:0", "0.0.0.0:0", "[::]:0"})
-    ASSERT_TRUE(cluster.add("peer-" + std::to_string(cluster.size()), {"--listen", listen}).up())
+    ASSERT_TRUE(cluster
+                    .add("peer-" + std::to_string(cluster.size()),
+                         {"--listen", listen, "--secret-file", secret})
+                    .up())
         << cluster.logs();
   EXPECT_TRUE(cluster.becomes_one_ring(seconds(15) * slowness)) << cluster.logs();
 }

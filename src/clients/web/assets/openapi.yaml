@@ -212,6 +212,9 @@ paths:
                   version:
                     type: string
                     description: A decimal number that changes with the list, or 0 without a list.
+                  unconfirmed:
+                    type: boolean
+                    description: A daemon that is out of reach may lack the latest change.
                   created_by: {type: string, description: "The name of that peer, if known."}
                   created_by_id:
                     type: string
@@ -831,7 +834,7 @@ paths:
       description: >-
         Beyond loopback, this needs a token with the right `inspect`, unless the daemon has
         `--trusted-network` or `--http-allow-anonymous`. It answers 401 or 403 otherwise.
-      security: []
+      security: [{}, {bearer: []}]
       responses: {"200": {description: Metrics in the Prometheus text format.}}
 components:
   securitySchemes:

@@ -77,6 +77,11 @@ bool Confirmer::is_confirmed(const wire::GroupName& name) const {
   return record && record->is_protected() && record->unconfirmed == 0;
 }
 
+bool Confirmer::is_unconfirmed(const wire::GroupName& name) const {
+  const interest::NameRecord* record = records_.names().find(interest::NameRecords::key_of(name));
+  return record && record->is_protected() && record->unconfirmed != 0;
+}
+
 void Confirmer::confirm(const wire::GroupName& name, Done done) {
   waiting_.push_back({interest::NameRecords::key_of(name), std::move(done)});
   confirm_next();

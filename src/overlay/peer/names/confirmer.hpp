@@ -25,6 +25,8 @@ class Confirmer {
   void confirm(const wire::GroupName& name, Done done);
   // Whether the name's latest change has been confirmed before, through any peer.
   bool is_confirmed(const wire::GroupName& name) const;
+  // Whether the name is protected, and that has not happened yet.
+  bool is_unconfirmed(const wire::GroupName& name) const;
 
  private:
   struct Change {

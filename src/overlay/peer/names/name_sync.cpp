@@ -118,6 +118,7 @@ void NameSync::serve(const durable::Call& call, const durable::OnAnswer& done) {
 bool NameSync::forget(const std::string& name) {
   const bool was_absent = expected_.forget(name);
   if (was_absent) save();
+  if (was_absent && !is_current_) check_whole_ring();
   return was_absent;
 }
 

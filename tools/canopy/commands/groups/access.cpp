@@ -33,8 +33,8 @@ struct AccessChanges {
   Right manage;
   bool empty() const noexcept { return publish.empty() && join.empty() && manage.empty(); }
 
-  // Throws Failure: somebody that is not there is taken out.
-  void apply(AccessList& list) const;
+  // Throws Failure if an entry to be removed is not there, unless this `may_repeat` a change.
+  void apply(AccessList& list, bool may_repeat = false) const;
 };
 
 struct CreateCommand : GroupCommand, clients::CreateChoices {
@@ -120,6 +120,7 @@ void show(const Context& context, const GroupDefinition& access) {
     object["group_id"] = access.id.to_hex();
     object["mode"] = to_string(access.mode);
     object["created"] = access.created;
+    object["unconfirmed"] = access.unconfirmed;
     object["publish"] = grant_json(list.publish);
     object["join"] = grant_json(list.join);
     object["manage"] = grant_json(list.manage);
@@ -133,6 +134,8 @@ void show(const Context& context, const GroupDefinition& access) {
                {"publish", readable(list.publish, names)},
                {"join", readable(list.join, names)},
                {"manage", readable(list.manage, names)}}));
+  if (access.unconfirmed)
+    complain("the latest change is unconfirmed, so a daemon may lack it: repeat that change");
 }
 
 // Made again of the newest list while others change it, too.
@@ -140,7 +143,7 @@ GroupDefinition change(Context& context, const AccessCommand& command, const Gro
   for (int tries = 1;; ++tries) {
     const auto now = context.ask<GroupDefinition>(client::access_with, group, command.token);
     AccessList list = list_of(now);
-    command.changes.apply(list);
+    command.changes.apply(list, now.unconfirmed);
     try {
       return context.ask<GroupDefinition>(client::set_access, group, now.access_version, list,
                                           command.token);
@@ -206,8 +209,11 @@ int run_delete(Context& context, const GroupCommand& command) {
 }
 
 // First who is taken off: `--deny-join anyone --allow-join peer:b` leaves b.
-void apply_to(Grant& grant, const AccessChanges::Right& right, const std::string& name) {
+void apply_to(Grant& grant, const AccessChanges::Right& right, const std::string& name,
+              bool may_repeat) {
   for (const std::string& who : right.deny) {
+    // Adding the entries first makes their removal succeed, whether or not they were there.
+    if (may_repeat && !grant.everybody && who != "anyone" && who != "nobody") add_to(grant, who);
     if (const std::string problem = remove_from(grant, who); !problem.empty())
       throw UsageError("--deny-" + name + ": " + problem);
   }
@@ -217,10 +223,10 @@ void apply_to(Grant& grant, const AccessChanges::Right& right, const std::string
   }
 }
 
-void AccessChanges::apply(AccessList& list) const {
-  apply_to(list.publish, publish, "publish");
-  apply_to(list.join, join, "join");
-  apply_to(list.manage, manage, "manage");
+void AccessChanges::apply(AccessList& list, bool may_repeat) const {
+  apply_to(list.publish, publish, "publish", may_repeat);
+  apply_to(list.join, join, "join", may_repeat);
+  apply_to(list.manage, manage, "manage", may_repeat);
   const bool changed = !manage.allow.empty() || !manage.deny.empty();
   if (changed && list.manage == Grant{.everybody = false})
     throw UsageError("nobody could change or delete the group any more: keep at least one manager");
