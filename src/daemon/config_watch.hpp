@@ -9,7 +9,7 @@
 #include <canopy/inspect.hpp>
 
 #include "base/options/option_table.hpp"
-#include "daemon/file_watch.hpp"
+#include "node/file_watch.hpp"
 
 namespace canopy::node {
 

@@ -4,8 +4,8 @@
 
 #include <boost/asio/steady_timer.hpp>
 
-#include "daemon/file_watch.hpp"
 #include "daemon/module.hpp"
+#include "node/file_watch.hpp"
 
 namespace canopy::node {
 

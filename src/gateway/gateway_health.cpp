@@ -156,7 +156,7 @@ StoragePlace GatewayHealth::place() const {
     return {sources_.name, StoragePlace::Kind::database, digest(copies->cluster_uuid()),
             sources_.settings};
   if (sources_.queues.is_clustered())
-    return {sources_.name, StoragePlace::Kind::ring, {}, sources_.settings};
+    return {sources_.name, StoragePlace::Kind::ring, "ring", sources_.settings};
   return {sources_.name, StoragePlace::Kind::local, {}};
 }
 

@@ -44,7 +44,6 @@ class QueueBackend final : public gateway::Service {
   std::string problem() const override;
 
   bool is_clustered() const { return router_ != nullptr; }
-  // Of gateways that share queues without a database.
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
   bool awaits_database() const { return is_clustered() && cluster_->awaits_database(); }

@@ -55,9 +55,8 @@ std::string problem_with_host(const GatewayOptions& options, const NodeOptions& 
   const bool checks_keys = !options.allow_anonymous;
   if (checks_keys && !options.storage.is_postgres() && node.data_directory.empty())
     return "a gateway that checks access keys must not lose messages that it has acknowledged: "
-           "give "
-           "--data, or --storage with a PostgreSQL URL. Only --allow-anonymous keeps queues in "
-           "memory";
+           "give --data, or --storage with a PostgreSQL URL. Only --allow-anonymous keeps queues "
+           "in memory";
   // Gateways with a database prove themselves by its secret.
   if (checks_keys && !options.storage.is_postgres() && is_clustered(options) && node.allow_any_peer)
     return "with --allow-any-peer, anyone could use the queues that --queue-scope ring shares, "

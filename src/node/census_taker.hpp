@@ -11,7 +11,7 @@
 #include "io/operation.hpp"
 #include "overlay/calls/census.hpp"
 #include "overlay/durable/parts.hpp"
-#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/common/operation_context.hpp"
 
 namespace canopy::node {
 

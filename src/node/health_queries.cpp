@@ -41,7 +41,7 @@ void HealthQueries::traffic(Node& node, TrafficOptions options, detail::Completi
 void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {
   detail::start_on(node.core_, node.executor_, std::move(done), 0,
                    [name = std::move(name)](Overlay& overlay, const auto& operation) {
-                     overlay.forget_peer(
+                     overlay.name_sync().forget_everywhere(
                          name, [operation](bool known) { operation->complete({}, known); });
                    });
 }

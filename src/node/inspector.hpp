@@ -11,7 +11,7 @@
 
 #include "io/operation.hpp"
 #include "node/tree_walk.hpp"
-#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/common/operation_context.hpp"
 #include "overlay/peer/subscriptions/memberships.hpp"
 
 namespace canopy::node {

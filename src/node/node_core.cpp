@@ -60,7 +60,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
   if (!is_client_) node::refuse_open_port(options);
   options_ = options;
   payload_bytes_max_ = options.payload_bytes_max;
-  secret_watch_.start(options.secret_file);
+  secret_watch_ = node::FileWatch({options.secret_file});
   const auto credentials = node::load_credentials(options);
   std::vector<wire::GroupState> groups;
   std::vector<durable::CatalogCopy> catalogs;
@@ -161,13 +161,16 @@ void NodeCore::reload_certificates() {
 void NodeCore::watch_secret_file() {
   overlay_->timers().after(std::chrono::seconds(1), [this] {
     boost::asio::post(disk_loop_->context(), [this] {
-      if (secret_watch_.has_settled_change(options_.secret_file)) reload_or_log();
+      reload_changed_secrets();
       boost::asio::post(overlay_loop_.context(), [this] { watch_secret_file(); });
     });
   });
 }
 
-void NodeCore::reload_or_log() {
+// The file must stay the same for one interval, so that a copy in progress is not loaded.
+void NodeCore::reload_changed_secrets() {
+  if (secret_watch_.poll() || secret_watch_.changed().empty()) return;
+  secret_watch_.mark_loaded();
   try {
     reload_certificates();
   } catch (const StartError& error) {

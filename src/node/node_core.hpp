@@ -22,9 +22,9 @@
 #include "node/disk/data_directory.hpp"
 #include "node/disk/group_files.hpp"
 #include "node/disk/known_peers.hpp"
+#include "node/file_watch.hpp"
 #include "node/overlay.hpp"
 #include "node/publish_intake.hpp"
-#include "node/secret_file.hpp"
 
 namespace canopy::client {
 class Client;
@@ -75,7 +75,7 @@ class NodeCore {
   void start_client(const boost::asio::any_io_executor& executor, const NodeOptions& options,
                     std::vector<client::DaemonAddress> daemons);
   void watch_secret_file();
-  void reload_or_log();
+  void reload_changed_secrets();
   node::OverlayHooks hooks();
   void keep(std::function<boost::system::error_code()> write, Kept kept);
   void failed(const std::string& text);
@@ -98,7 +98,7 @@ class NodeCore {
   std::string listen_address_;
   std::atomic<std::size_t> payload_bytes_max_ = 0;
   NodeOptions options_;
-  node::SecretWatch secret_watch_;  // of the disk's thread, once that runs
+  node::FileWatch secret_watch_{{}};  // of the disk's thread, once that runs
   Beginning beginning_ = Beginning::founds;
   mutable std::mutex mutex_;
   std::string failure_;

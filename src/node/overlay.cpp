@@ -272,6 +272,7 @@ Health Overlay::current_health(NodeFacts facts) {
   facts.missing_neighbors = bootstrap_.missing_names();
   facts.knows_changes = peer_.name_sync().is_current();
   facts.absent_peers = peer_.name_sync().absent_peers();
+  facts.has_protected_names = peer_.interest().names().names().protects_any();
   facts.groups_under_replicated = peer_.scribe().counters().groups_under_replicated;
   facts.may_lack_groups =
       state_ == NodeState::active && bootstrap_.missing_neighbors() >= config_.scribe.root_replicas;
@@ -286,11 +287,9 @@ Health Overlay::current_health(NodeFacts facts) {
   return health;
 }
 
-void Overlay::forget_peer(const std::string& name, const std::function<void(bool)>& done) {
+bool Overlay::forget_peer(const std::string& name) {
   peer_.expire_ring_standing();
-  const bool was_known = bootstrap_.forget(name);
-  peer_.name_sync().forget_everywhere(
-      name, [was_known, done](bool was_expected) { done(was_known || was_expected); });
+  return bootstrap_.forget(name);
 }
 
 // While a ring restarts, the peers that are back may not have passed on their copies yet.

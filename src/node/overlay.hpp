@@ -101,6 +101,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
     step_time_ = outer;
   }
   std::shared_ptr<const SharedIndex> interest_index() const noexcept { return index_; }
+  peer::NameSync& name_sync() noexcept { return peer_.name_sync(); }
   durable::Parts& durable_peer() noexcept { return peer_.durable(); }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
@@ -133,8 +134,6 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   // Calls `done` once, with errc::unconfirmed. If this peer or a neighbour cannot save groups
   // because its disk is full, the error names it.
   void explain_unconfirmed(std::function<void(boost::system::error_code)> done);
-  // As HealthQueries::forget().
-  void forget_peer(const std::string& name, const std::function<void(bool)>& done);
   Doctor& doctor() noexcept { return doctor_; }
   // Whether a group that the ring does not know may be defined on peers that are away.
   bool may_lack_groups();
@@ -178,6 +177,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void forget_state(const Id& group) override { groups_kept_.forget(group); }
   void keep_names(const std::vector<std::string>& chunks, bool replaces) override;
   void sync_names(const std::function<void(bool)>& done) override;
+  bool forget_peer(const std::string& name) override;
   std::size_t founders_needed() const override {
     return options_.data_directory.empty() ? bootstrap_.founders_needed() : 0;
   }

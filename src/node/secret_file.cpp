@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 #include <stdexcept>
-#include <utility>
 
 #include <fmt/format.h>
 
@@ -35,15 +34,6 @@ const char* problem_with_secret(std::string_view secret) {
   return nullptr;
 }
 
-// A file that cannot be read counts as empty, and the attempt to load it gives the reason.
-std::string contents_of(const std::string& path) {
-  try {
-    return read_file(path, secret_file_bytes_max);
-  } catch (const std::runtime_error&) {
-    return {};
-  }
-}
-
 }  // namespace
 
 std::vector<std::string> parse_secrets(std::string_view text) {
@@ -65,15 +55,6 @@ std::vector<std::string> parse_secrets(std::string_view text) {
 
 std::vector<std::string> read_secrets(const std::string& path) {
   return parse_secrets(read_text_file(path, secret_file_bytes_max));
-}
-
-void SecretWatch::start(const std::string& path) { reported_ = contents_of(path); }
-
-bool SecretWatch::has_settled_change(const std::string& path) {
-  const std::string before = std::exchange(latest_, contents_of(path));
-  if (latest_ != before || latest_ == reported_) return false;
-  reported_ = latest_;
-  return true;
 }
 
 }  // namespace canopy::node

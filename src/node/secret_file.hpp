@@ -15,18 +15,4 @@ std::vector<std::string> parse_secrets(std::string_view text);
 // Blocks on the disk.
 std::vector<std::string> read_secrets(const std::string& path);
 
-// Notices changes of the file's contents. Both functions block on the disk. Not thread-safe.
-class SecretWatch {
- public:
-  // Call it before the file is first loaded, so that no change goes unnoticed.
-  void start(const std::string& path);
-  // Returns true once for each change, when two calls in a row have found the new contents. A file
-  // that is being copied is therefore not loaded.
-  bool has_settled_change(const std::string& path);
-
- private:
-  std::string reported_;
-  std::string latest_;
-};
-
 }  // namespace canopy::node

@@ -28,7 +28,7 @@ SUBFOLDERS = {
     "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
-    "overlay/peer": ["common", "catalogs", "subscriptions"],
+    "overlay/peer": ["common", "catalogs", "names", "subscriptions"],
     "overlay/interest": ["directory"],
     "node/client": ["connection"],
     "node/links": ["tls"],

@@ -5,7 +5,7 @@
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "node/publish_intake.hpp"
-#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/common/operation_context.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::clients::nats {

@@ -25,8 +25,7 @@ bool is_queue_pattern(std::string_view pattern) {
 
 constexpr const char* rights_expected =
     "the token must be followed by its rights: watch, work, inspect, publish, send, queue or "
-    "admin, each "
-    "alone or as RIGHT:PATTERN";
+    "admin, each alone or as RIGHT:PATTERN";
 
 const char* unknown_right_problem(std::string_view name) {
   const std::string lower_case = queue::lowered(name);
@@ -84,8 +83,7 @@ ParsedRights parse_rights(std::string_view text) {
       if (!is_queue_pattern(pattern))
         return {.problem =
                     "the rights send and queue take a queue's name or a prefix with *, as in "
-                    "queue:jobs or "
-                    "queue:jobs-*"};
+                    "queue:jobs or queue:jobs-*"};
       parsed.queues.push_back({right, std::string(pattern)});
       continue;
     }

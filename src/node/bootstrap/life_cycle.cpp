@@ -28,6 +28,11 @@ bool has_stated_reason(boost::system::error_code error) {
          error != errc::timed_out;
 }
 
+const char* seed_failure(boost::system::error_code error) {
+  if (has_stated_reason(error)) return "refuses";
+  return is_distrust(error) ? "cannot be joined" : "does not answer";
+}
+
 double in_seconds(Duration span) { return std::chrono::duration<double>(span).count(); }
 
 }  // namespace
@@ -275,8 +280,7 @@ void LifeCycle::seed_failed(const std::string& seed, boost::system::error_code e
   const bool is_needed = phase_ != Phase::active || (host_.alone() && !seeds_.is_remembered(seed));
   if (is_needed && seeds_.should_log(seed, text, now))
     host_.warn(fmt::format("{} {} ({}); trying again in {:.1f} s", described(seed),
-                           has_stated_reason(error) ? "refuses" : "does not answer", text,
-                           in_seconds(pause)));
+                           seed_failure(error), text, in_seconds(pause)));
   proceed(now);
 }
 

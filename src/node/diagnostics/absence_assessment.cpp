@@ -106,8 +106,13 @@ bool is_absent(const NodeFacts& facts, const PeerFacts& peer) {
 }
 
 void assess_absences(const NodeFacts& facts, std::vector<Finding>& findings) {
+  const std::size_t earlier = findings.size();
   assess_split(facts, findings);
   assess_majority(facts, findings);
+  const std::string remedy = fmt::format(
+      "Start the peers that should be running, or repair the network. Until then, changes of "
+      "rights and new restricted, ordered or durable groups fail. {}",
+      forget_remedy);
   std::vector<std::string> names;
   Finding finding{"outbound", Finding::Severity::warning, {}, connection_remedy};
   for (const PeerFacts& peer : facts.peers) {
@@ -123,10 +128,14 @@ void assess_absences(const NodeFacts& facts, std::vector<Finding>& findings) {
     finding.message = checked != nullptr
                           ? connection_failure(*checked)
                           : fmt::format("former neighbour {} has failed", names.back());
-    finding.remedy = fmt::format(
-        "Start the peers that should be running, or repair the network. A dead peer that stored "
-        "nothing is forgotten after five minutes. {}",
-        forget_remedy);
+    finding.remedy = remedy;
+  }
+  // These stay expected after they have been replaced, or have expired as neighbours.
+  const bool is_reported = !names.empty() || findings.size() > earlier;
+  if (!is_reported && facts.has_protected_names && !facts.absent_peers.empty()) {
+    names = facts.absent_peers;
+    finding.message = fmt::format("former neighbour {} is absent", names.front());
+    finding.remedy = remedy;
   }
   if (names.size() > 1)
     finding.message = fmt::format("{} peers are absent: {}", names.size(), list_of_absent(names));

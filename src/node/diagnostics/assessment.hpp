@@ -131,6 +131,7 @@ struct NodeFacts {
   std::set<std::string> missing_neighbors = {};  // the names behind RingStanding::missing
   bool knows_changes = true;                     // see peer::NameSync::is_current()
   std::vector<std::string> absent_peers = {};    // see peer::ExpectedPeers::absent()
+  bool has_protected_names = false;              // restricted, ordered or durable ones
 };
 
 struct Assessment {

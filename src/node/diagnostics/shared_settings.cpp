@@ -17,8 +17,10 @@ std::string setting_in(const SharedSettings& settings, const std::string& flag) 
   return found == settings.end() ? "the default" : found->second;
 }
 
-std::string shown_setting(const std::string& value, const std::string& compared = {}) {
+std::string shown_setting(const std::string& flag, const std::string& value,
+                          const std::string& compared = {}) {
   if (!value.starts_with(digest_mark)) return value;
+  if (flag.ends_with("-file")) return compared.empty() ? "one version" : "another";
   return compared.starts_with(digest_mark) ? "another list" : "a list";
 }
 
@@ -41,12 +43,13 @@ std::vector<Finding> compare_settings(const SharedSettings& own,
   std::vector<Finding> findings;
   for (const std::string& flag : flags) {
     const std::string here = setting_in(own, flag);
-    std::string message = fmt::format("--{} differs: this peer has {}", flag, shown_setting(here));
+    std::string message =
+        fmt::format("--{} differs: this peer has {}", flag, shown_setting(flag, here));
     std::size_t differing = 0;
     for (const auto& [label, settings] : others)
       if (const std::string there = setting_in(settings, flag);
           there != here && ++differing <= named_max)
-        message += fmt::format(", {} has {}", label, shown_setting(there, here));
+        message += fmt::format(", {} has {}", label, shown_setting(flag, there, here));
     if (differing == 0) continue;
     if (differing > named_max)
       message += fmt::format(", and {} more differ", differing - named_max);

@@ -82,7 +82,8 @@ void Links::set_self(wire::Hello self) {
 
 void Links::use_tls(std::shared_ptr<const TlsCredentials> credentials, bool required) {
   tls_.configure(std::move(credentials), required);
-  asio::post(io_, guarded([this] { recheck_certificates(false); }));
+  may_have_untrusted_links_ = true;
+  asio::post(io_, guarded([this] { recheck_certificates(); }));
 }
 
 // --- sending ---
@@ -285,9 +286,13 @@ void Links::close_idle(PeerEntry& entry) {
 }
 
 // The peer may have renewed its certificate since the handshake. Unless the old one is revoked,
-// the link therefore closes without losing messages, and the next handshake decides.
-void Links::recheck_certificates(bool expired_only) {
+// the link therefore closes without losing messages, and the next handshake decides. A
+// rotation affects all links of all peers, whose handshakes would time out if they came at once, so
+// each sweep closes only some.
+void Links::recheck_certificates() {
   if (!tls_.credentials() || shutting_down_) return;
+  const bool expired_only = !std::exchange(may_have_untrusted_links_, false);
+  std::size_t allowance = std::max<std::size_t>(4, links_.size() / 10);
   const WallTime now = wall_now();
   const auto links = links_;
   for (const auto& [number, link] : links) {
@@ -297,13 +302,19 @@ void Links::recheck_certificates(bool expired_only) {
     const auto problem = tls_.recheck(*link->tls(), now);
     if (!problem) continue;
     PeerEntry* entry = link->use.entry;
-    if (problem->kind != TlsProblem::Kind::revoked && entry && entry->link == link) {
-      log::info("closing the TLS link with {}: {}", peers_[link->use.peer].name, problem->text);
-      link->leave();
-      lose_link(*entry, Disconnect::idle);
-    } else {
+    if (problem->kind == TlsProblem::Kind::revoked || !entry || entry->link != link) {
       tls_.count(problem->kind);
       link->fail({StreamEnd::Kind::failed, "TLS: " + problem->text});
+    } else if (allowance == 0) {
+      may_have_untrusted_links_ = true;
+    } else {
+      --allowance;
+      log::info("closing the TLS link with {}: {}", peers_[link->use.peer].name,
+                tls_.credentials()->secret_ids().empty()
+                    ? problem->text
+                    : "it began under a secret that has been removed, so a new link must follow");
+      link->leave();
+      lose_link(*entry, Disconnect::idle);
     }
   }
 }
@@ -319,7 +330,7 @@ void Links::sweep_later() {
 
 void Links::sweep() {
   sweep_armed_ = false;
-  recheck_certificates(true);
+  recheck_certificates();
   check_for_outages();
   if (const auto suppressed = log_.take_suppressed())
     log::warn("{} more link messages were not logged", suppressed);

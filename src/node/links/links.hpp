@@ -161,7 +161,7 @@ class Links final : private LinkHost {
   void erase_if_unused(PeerEntry& entry);
   bool make_room_for_link();
   void close_idle(PeerEntry& entry);
-  void recheck_certificates(bool expired_only);
+  void recheck_certificates();
   void sweep_later();
   void sweep();
   void begin_shutdown();
@@ -194,6 +194,7 @@ class Links final : private LinkHost {
   boost::asio::steady_timer sweep_timer_;
   boost::asio::steady_timer outage_timer_;
   bool sweep_armed_ = false;
+  bool may_have_untrusted_links_ = false;  // since the credentials were replaced
   MonoTime distant_used_at_ = MonoTime::min();
   LogLimit log_;
   bool shutting_down_ = false;

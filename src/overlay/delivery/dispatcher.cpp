@@ -36,9 +36,8 @@ bool is_request(const channel::PendingBatch& pending, std::uint32_t item) {
          !pending.is_persisted(pending.items[item]);
 }
 
-// Returns the access list that applies to this member, or null if anybody may get the item. A
-// member of a log's queue group needs the right to join the log, whatever the item's name is.
-// The list of the log through which the member gets the item, if that is not the item's own group.
+// A member of a log's queue group also needs the right to join the log. Returns that log's list, or
+// null if it has none or is the item's own group.
 const wire::AccessList* log_list_for(const channel::PendingBatch& pending, std::uint32_t item,
                                      const interest::Entry& member) {
   if (pending.log_lists.empty() || !member.targets().literal) return nullptr;

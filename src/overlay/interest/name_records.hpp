@@ -56,6 +56,7 @@ class NameRecords {
 
   // --- Confirming changes ---
   static NameKey key_of(const wire::GroupName& name);
+  const NameRecord* find(const wire::GroupName& name) const { return names().find(key_of(name)); }
   // Adds this peer's record. If it has none, the entry has only the key, and take() ignores it.
   void add_record(const NameKey& key, pb::Names& to) const;
   // Takes the records, and tells all peers of them. `done` may be empty, and is called later.

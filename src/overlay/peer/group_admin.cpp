@@ -131,8 +131,7 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
 
 void GroupAdmin::begin_create(const wire::GroupName& name, const CreateOptions& options,
                               const wire::AccessRef& access, const OnCreated& done) {
-  const interest::NameRecord* record =
-      interest_.names().names().find(interest::NameRecords::key_of(name));
+  const interest::NameRecord* record = interest_.names().find(name);
   if (const char* problem = problem_with_new_name(name.name);
       problem && !(record && record->exists()))
     return done(with_text(errc::bad_name, ErrorCause::none, problem), {});
@@ -141,8 +140,7 @@ void GroupAdmin::begin_create(const wire::GroupName& name, const CreateOptions& 
     CreateResult result{outcome.existed, static_cast<GroupMode>(outcome.mode)};
     // A repeated create needs no holder that has failed since. Otherwise the census names it.
     if (error == errc::unconfirmed && !(result.existed && confirmer_.is_confirmed(name)))
-      return after_confirming(name, [=](auto named, const auto&) { done(named, result); })(error,
-                                                                                           {});
+      return confirmer_.confirm(name, [=](auto named) { done(named ? named : error, result); });
     if (error && error != errc::unconfirmed) return done(error, result);
     if (result.existed) return compare_settings(name, options, result, done);
     if (options.mode == GroupMode::durable) result.retention = options.retention;
@@ -217,7 +215,13 @@ void GroupAdmin::access(const GroupName& group,
                         const std::shared_ptr<Promise<GroupDefinition>>& done) {
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name)) return;
-  node_.scribe().look(name, tells(done));
+  const auto look = [this, name, done](errc) {
+    if (!offline_.is_current()) return done->fail(OperationContext::closed_name_error());
+    if (node_.refuse(done, &name)) return;
+    node_.scribe().look(name, tells(done));
+  };
+  // A peer that may have missed changes would report rights that have been revoked.
+  offline_.is_current() ? look({}) : offline_.hold(0, std::chrono::seconds(5), look);
   node_.after_input();
 }
 

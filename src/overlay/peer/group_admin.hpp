@@ -15,7 +15,7 @@ namespace canopy::node {
 class GroupAdmin {
  public:
   GroupAdmin(const OperationContext& node, delivery::Parts& interest, durable::Client& logs,
-             const OfflineHold& offline, peer::Confirmer& confirmer)
+             OfflineHold& offline, peer::Confirmer& confirmer)
       : node_(node), interest_(interest), logs_(logs), offline_(offline), confirmer_(confirmer) {}
 
   void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Promise<>>& done);
@@ -69,7 +69,7 @@ class GroupAdmin {
   const OperationContext& node_;
   delivery::Parts& interest_;
   durable::Client& logs_;
-  const OfflineHold& offline_;
+  OfflineHold& offline_;
   peer::Confirmer& confirmer_;
   std::vector<Key> default_managers_;
 };

@@ -9,7 +9,7 @@
 
 #include <map>
 
-#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/common/operation_context.hpp"
 
 namespace canopy::node {
 

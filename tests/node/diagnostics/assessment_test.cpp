@@ -120,6 +120,13 @@ TEST_F(AssessmentTest, ClosedPortsAreNoSplit) {
             std::string::npos);
 }
 
+TEST_F(AssessmentTest, NamesAReplacedPeerThatBlocksChangesOfRights) {
+  facts_.absent_peers = {"c"};
+  EXPECT_EQ(problems(), "");
+  facts_.has_protected_names = true;
+  EXPECT_EQ(problems(), "outbound warning: former neighbour c is absent");
+}
+
 TEST_F(AssessmentTest, AbsentPeersAndSeedsShareOneWarning) {
   for (int i = 0; i < 50; ++i) {
     fail_peer(std::to_string(i),

@@ -162,6 +162,7 @@ class Confirmations(CutCase):
             self.assert_not_served(self.lone)
             self.assertTrue(self.lone.status()["rights_may_be_stale"])
         self.assertRegex(self.lone.problems()["majority", "error"], "h0.*h1")
+        self.assertIn("canopy doctor", self.lone.cli("access", "staff", status=1))
         self.heal()
         self.wait_until_ready(self.hosts)
         self.assert_in_force(self.lone)

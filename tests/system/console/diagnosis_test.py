@@ -289,6 +289,11 @@ class Gateways(DiagnosisCase):
         self.leave(store)
         self.assert_diagnosis(a, ["durable error", "bridge warning"], "from 'g' to 'q'.*'logs'")
 
+    def test_a_gateway_with_local_queues_beside_one_that_shares(self):
+        a = self.daemon("sharing", *SHARED, "--cluster", "c")
+        b = self.daemon("local", *GATEWAY, "--cluster", "c", "--join", a.address)
+        self.assert_diagnosis(b, ["storage error"], "'local' .* embedded .*'sharing' in the ring")
+
     @slow
     def test_two_queues_of_one_name_and_a_missing_gateway(self):
         self.leave(self.daemon("twin", *GATEWAY, "--queue", "jobs", "--cluster", "c"))

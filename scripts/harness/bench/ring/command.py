@@ -14,16 +14,19 @@ from harness.bench.ring.wildcards import wildcards_row
 from harness.command import between
 
 WILDCARDS_MAX = 65_536  # the default of --limit-nats-subscriptions
-ROWS = {"agents": "a NATS client on each of 100 hosts makes 14 subscriptions",
+ROWS = {"forming": "the time until 200 daemons are in one ring",
+        "agents": "a NATS client on each of 100 hosts makes 14 subscriptions",
         "wildcards": "the memory of one client's patterns, on three hosts",
         "top": "the time and the accuracy of `canopy top`, with 100 hosts and 100,000 names"}
-HOSTS = {"agents": 100, "wildcards": 3, "top": 100}
+HOSTS = {"forming": 200, "agents": 100, "wildcards": 3, "top": 100}
 
 
 def measure(case: Case) -> Figures:
     run = hosts_for(case, HOSTS[case.row])
     if case.system == "nats":
         return measure_nats(run)
+    if case.row == "forming":
+        return {"formed_s": form_ring(run, 0)}
     form_ring(run, case.options.settle)
     rows = {"agents": agents_row, "wildcards": wildcards_row, "top": top_row}
     return rows[case.row](run, case.options)

@@ -85,12 +85,13 @@ def start_daemon(run: Deployment, host: int, closed: int, cleanup: ExitStack) ->
     return reports
 
 
-def form_ring(run: Deployment, settle_s: float) -> None:
-    """Waits until all daemons are active in one ring, and lets the ring settle."""
+def form_ring(run: Deployment, settle_s: float) -> float:
+    """Returns how long the daemons took to be active in one ring, after letting it settle."""
     hosts = run.row.hosts
     with ExitStack() as cleanup:
         with gate() as closed:
             joining = {host: start_daemon(run, host, closed, cleanup) for host in range(hosts)}
+        began = time.monotonic()
 
         # Polling every daemon with `canopy status` would slow the ring down.
         def all_are_active() -> bool:
@@ -112,4 +113,6 @@ def form_ring(run: Deployment, settle_s: float) -> None:
 
     if not poll_gently(is_complete, TIMEOUT_S, 0.25):
         raise run.daemons[0].failure(f"does not list {hosts} peers after {TIMEOUT_S:g} s")
+    formed_s = time.monotonic() - began
     pause(settle_s, f"letting {hosts} daemons settle")
+    return formed_s

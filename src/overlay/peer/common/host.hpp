@@ -43,6 +43,8 @@ class Host : public wire::TaskEnv {
   // If this peer stores nothing and can create the cluster anew after a restart, the number of such
   // peers that it takes. Otherwise 0.
   virtual std::size_t founders_needed() const { return 0; }
+  // The operator has declared this peer dead for good. Returns whether the host had missed it.
+  virtual bool forget_peer(const std::string& /*name*/) { return false; }
   // These four are as in scribe::Events.
   virtual scribe::RingStanding ring_standing() { return {}; }
   virtual void keep_state(const wire::GroupState& /*state*/) {}

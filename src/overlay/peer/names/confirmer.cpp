@@ -29,7 +29,7 @@ error_code error_of(const calls::Census& census, const Absentees& absentees) {
         fmt::format("the change was applied, but is unconfirmed: these daemons are out of reach, "
                     "and may still serve the name without it: {0}. Start or reconnect them, and "
                     "repeat the call. If they are gone for good, first run `canopy ring --forget "
-                    "{0}`",
+                    "{0}`, but never for a daemon that is only cut off",
                     first_names(absentees.names)));
   for (const auto& [id, entry] : census.entries)
     if (entry.answer.names().cannot_save())
@@ -60,7 +60,7 @@ error_code lack_of_storage(const calls::Census& census, GroupMode mode) {
 }  // namespace
 
 void Confirmer::require_storage(const wire::GroupName& name, GroupMode mode, Done done) {
-  const interest::NameRecord* record = records_.names().find(interest::NameRecords::key_of(name));
+  const interest::NameRecord* record = records_.find(name);
   const auto durable = static_cast<std::uint32_t>(wire::GroupMode::durable);
   if (record && record->exists() && (record->restricted != 0 || record->mode == durable))
     return done({});
@@ -73,12 +73,12 @@ void Confirmer::require_storage(const wire::GroupName& name, GroupMode mode, Don
 }
 
 bool Confirmer::is_confirmed(const wire::GroupName& name) const {
-  const interest::NameRecord* record = records_.names().find(interest::NameRecords::key_of(name));
+  const interest::NameRecord* record = records_.find(name);
   return record && record->is_protected() && record->unconfirmed == 0;
 }
 
 bool Confirmer::is_unconfirmed(const wire::GroupName& name) const {
-  const interest::NameRecord* record = records_.names().find(interest::NameRecords::key_of(name));
+  const interest::NameRecord* record = records_.find(name);
   return record && record->is_protected() && record->unconfirmed != 0;
 }
 

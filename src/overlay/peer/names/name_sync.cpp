@@ -95,7 +95,7 @@ void NameSync::serve(const durable::Call& call, const durable::OnAnswer& done) {
     records_.add_record({entry.hash(), entry.id()}, own);
   if (std::string bytes = own.SerializeAsString(); bytes != call.records())
     status.set_other_records(std::move(bytes));
-  status.set_has_forgotten(forget(call.forgotten_peer()));
+  if (!call.forgotten_peer().empty()) status.set_has_forgotten(forget(call.forgotten_peer()));
   status.set_digest(digest());
   status.set_is_current(is_current_);
   for (const std::string& name : expected_.absent()) status.add_absent_peers(name);
@@ -116,10 +116,11 @@ void NameSync::serve(const durable::Call& call, const durable::OnAnswer& done) {
 }
 
 bool NameSync::forget(const std::string& name) {
-  const bool was_absent = expected_.forget(name);
-  if (was_absent) save();
-  if (was_absent && !is_current_) check_whole_ring();
-  return was_absent;
+  const bool was_missed = node_.host.forget_peer(name);
+  if (!expected_.forget(name)) return was_missed;
+  save();
+  if (!is_current_) check_whole_ring();
+  return true;
 }
 
 void NameSync::forget_everywhere(const std::string& name, const std::function<void(bool)>& done) {

@@ -14,8 +14,8 @@
 #include "overlay/calls/census.hpp"
 #include "overlay/delivery/parts.hpp"
 #include "overlay/durable/parts.hpp"
+#include "overlay/peer/common/operation_context.hpp"
 #include "overlay/peer/names/expected_peers.hpp"
-#include "overlay/peer/operation_context.hpp"
 
 namespace canopy::peer {
 

@@ -75,7 +75,8 @@ class Joining {
       for (const Membership& member : join_.members)
         if (state_.is_joining(member.index))
           missing += (missing.empty() ? "" : ", ") + member.label;
-      throw Failure(fmt::format("could not join {} in time: try a longer --timeout", missing));
+      throw Failure(fmt::format(
+          "could not join {} in time: try a longer --timeout, or see `canopy doctor`", missing));
     }
     if (command_.until) throw Failure("--timeout expired before the replay reached --until");
     if (command_.until_end) throw Failure("--timeout expired before the end of the log");

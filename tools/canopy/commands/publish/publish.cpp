@@ -106,7 +106,9 @@ class Publishing final : private client::MessageSeries::Events {
                (!context_.timeout && client_.activity() != before && !client_.hung_up());
       };
       if (!client_.run(has_news, context_.deadline()))
-        throw Failure("timed out waiting for the acknowledgement: the message may have arrived");
+        throw Failure(
+            "timed out waiting for the acknowledgement: the message may have arrived. `canopy "
+            "doctor` shows whether the daemon holds publishes");
     }
     judge(1, **outcome);
     if (failure_) throw Failure(*failure_);

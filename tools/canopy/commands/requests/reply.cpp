@@ -67,10 +67,13 @@ class Replying {
     const bool has_joined = subscriber_->has_joined();
     if (enough() || (command_.count == 0 && has_joined)) return 0;
     if (in_time) return 1;
-    throw Failure(has_joined ? fmt::format("{} of {} replies were sent before --timeout expired",
-                                           given_, command_.count)
-                             : fmt::format("could not join {} in time: try a longer --timeout",
-                                           command_.group));
+    throw Failure(
+        has_joined
+            ? fmt::format("{} of {} replies were sent before --timeout expired", given_,
+                          command_.count)
+            : fmt::format(
+                  "could not join {} in time: try a longer --timeout, or see `canopy doctor`",
+                  command_.group));
   }
 
  private:

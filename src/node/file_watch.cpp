@@ -1,4 +1,4 @@
-#include "daemon/file_watch.hpp"
+#include "node/file_watch.hpp"
 
 #include <algorithm>
 #include <stdexcept>
