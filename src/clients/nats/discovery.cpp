@@ -7,7 +7,9 @@
 namespace canopy::clients::nats {
 namespace {
 
-constexpr auto join_retry_interval = std::chrono::milliseconds(20);
+// The pause grows with the wait, because daemons that start together compete for the processor.
+constexpr Duration join_pause_min = std::chrono::milliseconds(20);
+constexpr Duration join_pause_max = std::chrono::seconds(1);
 // A leaf that starts later greets this daemon itself, so repeating only repairs losses.
 constexpr auto greeting_interval = std::chrono::seconds(10);
 constexpr auto review_interval = std::chrono::milliseconds(900);  // every other tick
@@ -41,19 +43,19 @@ Discovery::Discovery(Node& node, std::string own_address, CertifiedHosts own_hos
       own_hosts_(std::move(own_hosts)),
       changed_(std::move(changed)),
       retry_(node.get_executor()) {
-  join();
+  join(join_pause_min);
 }
 
-void Discovery::join() {
+void Discovery::join(Duration pause) {
   JoinOptions options;
   options.direct = true;
   node_.async_join(mailbox_of(node_.self().id), options,
-                   [this](boost::system::error_code error, Subscription subscription) {
+                   [this, pause](boost::system::error_code error, Subscription subscription) {
                      if (error == errc::shutting_down) return;
                      if (error) {
-                       retry_.expires_after(join_retry_interval);
-                       return retry_.async_wait([this](boost::system::error_code cancelled) {
-                         if (!cancelled) join();
+                       retry_.expires_after(pause);
+                       return retry_.async_wait([this, pause](boost::system::error_code cancelled) {
+                         if (!cancelled) join(std::min(pause * 3 / 2, join_pause_max));
                        });
                      }
                      subscription_ = std::move(subscription);

@@ -45,7 +45,7 @@ class Discovery {
     std::optional<CertifiedHosts> hosts = {};
   };
 
-  void join();
+  void join(Duration pause);
   void receive();
   void heard(const Message& message);
   void review(const std::vector<PeerInfo>& leaves, MonoTime now);

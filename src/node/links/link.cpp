@@ -49,6 +49,9 @@ Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket,
 }
 
 void Link::start(const wire::Hello* hello, std::shared_ptr<const TlsCredentials> credentials) {
+  // TLS adds a round trip, and public-key operations that a busy host may be slow to do. A check
+  // keeps the short limit, because a user may be waiting for it.
+  if (credentials && (!hello || hello->check == wire::Check::none)) handshake_time_ *= 3;
   if (side_ == Side::accepted)
     accept_tls(std::move(credentials));
   else if (credentials)
@@ -328,14 +331,14 @@ void Link::limit_time(Duration time_max) {
 
 // A check in both directions includes a second dial and handshake.
 void Link::limit_handshake_time(wire::Check check) {
-  const Duration time = exchange_time(options_.handshake_time_max, socket_round_trip());
+  const Duration time = exchange_time(handshake_time_, socket_round_trip());
   limit_time(check == wire::Check::both_ways ? 2 * time + options_.dial.time_max : time);
 }
 
 void Link::out_of_time() {
   if (state_ == State::leaving) return finish();
-  const auto time_ms = exchange_time(options_.handshake_time_max, socket_round_trip()) /
-                       std::chrono::milliseconds(1);
+  const auto time_ms =
+      exchange_time(handshake_time_, socket_round_trip()) / std::chrono::milliseconds(1);
   fail({StreamEnd::Kind::silent, fmt::format("no handshake within {} ms", time_ms)});
 }
 

@@ -173,6 +173,7 @@ class Link final : public FrameStream {
   const Side side_;
   State state_ = State::handshaking;
   const LinkOptions& options_;
+  Duration handshake_time_ = options_.handshake_time_max;
   LinkHost* host_;  // null once gone or abandoned
   Endpoint remote_;
   const bool leaves_machine_;

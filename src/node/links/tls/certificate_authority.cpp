@@ -31,8 +31,9 @@ std::uint64_t random_serial() {
   return serial;
 }
 
-OpenSslPtr<EVP_PKEY> random_key() {
-  return OpenSslPtr<EVP_PKEY>(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+// Browsers need P-256, but Ed25519 makes a handshake faster.
+OpenSslPtr<EVP_PKEY> random_key(const char* type = "EC") {
+  return OpenSslPtr<EVP_PKEY>(EVP_PKEY_Q_keygen(nullptr, nullptr, type, "P-256"));
 }
 
 // Every release must derive the same key, or their peers refuse each other.
@@ -180,9 +181,9 @@ CertifiedKey issue_certificate(const CertifiedKey& authority, const std::string&
     throw std::runtime_error("the CA's certificate has expired: create a new CA");
   const bool is_timeless =
       to_wall_time(*X509_get0_notBefore(authority.certificate.get())) == WallTime{};
-  CertifiedKey peer =
-      unsigned_certificate(name, random_key(), is_timeless ? WallTime{} : wall_now() - backdating,
-                           std::min(expiry, expiry_of(*authority.certificate)));
+  CertifiedKey peer = unsigned_certificate(name, random_key(is_timeless ? "ED25519" : "EC"),
+                                           is_timeless ? WallTime{} : wall_now() - backdating,
+                                           std::min(expiry, expiry_of(*authority.certificate)));
   Extensions extensions{{NID_basic_constraints, "critical,CA:FALSE"},
                         {NID_key_usage, "critical,digitalSignature"},
                         {NID_ext_key_usage, "serverAuth,clientAuth"},
