@@ -33,12 +33,13 @@ OpenSslPtr<SSL_CTX> new_peer_context() {
   OpenSslPtr<SSL_CTX> owner(SSL_CTX_new(TLS_method()));
   SSL_CTX* context = owner.get();
   // A peer makes many handshakes when it joins. P-384, which some hosts prefer, triples their cost.
+  std::string groups = "X25519:P-256";
   require_openssl(
       context && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) &&
           SSL_CTX_set_ciphersuites(
               context,
               "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") &&
-          SSL_CTX_set1_groups_list(context, "X25519:P-256"),
+          SSL_CTX_set1_groups_list(context, groups.data()),
       "cannot set up TLS 1.3");
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, tolerate_list_age);
   SSL_CTX_set_verify_depth(context, chain_depth_max);
