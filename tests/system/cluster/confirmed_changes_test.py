@@ -38,8 +38,8 @@ class Confirmations(CutCase):
         self.wait(lambda: not any(each.is_running() for each in running), "the commands to end")
         return [(each.process.returncode, each.output()) for each in running]
 
-    def assert_unconfirmed(self):
-        for status, output in self.outcomes(self.a, self.changes):
+    def assert_unconfirmed(self, changes=None):
+        for status, output in self.outcomes(self.a, changes or self.changes):
             self.assertEqual(status, 1, output)
             self.assertRegex(output, f"unconfirmed.*: {self.lone.name}\\. .*"
                                      f"`canopy ring --forget {self.lone.name}`")
@@ -95,7 +95,9 @@ class Confirmations(CutCase):
             for host in self.a, self.b:
                 host.restart()
             self.wait_for_ring(self.a, self.b)
-            self.assert_unconfirmed()
+            self.assert_unconfirmed(self.changes[:-1])
+            # They may have missed a change on the other side, so they do not even show the list.
+            self.assertIn("out of reach", self.a.cli(*self.changes[-1], status=1))
         self.lone.kill()
         self.b.cli("ring", "--forget", self.lone.name)
         self.assert_confirmed()
@@ -107,14 +109,13 @@ class Confirmations(CutCase):
         self.cut_off()
         self.assertIn("unconfirmed", self.a.cli(*self.changes[-1], status=1))
         for group, token in ("earlier", self.as_holder), ("staff", self.as_revoked):
-            for words in ["join", group], ["join", group, "--no-positions"]:
-                self.assertIn("majority", self.lone.cli(*words, *token, status=1))
+            for words in [], ["--no-positions"], ["--queue-group", "q"]:
+                self.assertIn("majority", self.lone.cli("join", group, *words, *token, status=1))
             status, answer = self.call(self.lone, group, "events", None,
                                        token[1].read_text()).result()
             self.assertEqual((status, answer.get("cause")), (503, "out_of_reach"))
-        # These subscriptions always begin, and each message's group is checked later.
-        readers = [self.member(self.lone, words[:1], *words[1:], *self.as_revoked)
-                   for words in (["staff", "--queue-group", "q"], [">", "--pattern"])]
+        # A pattern subscription always begins, and each message's group is checked later.
+        reader = self.member(self.lone, [">"], "--pattern", *self.as_revoked)
         self.lone.cli("publish", "staff", "secret", *WAITS, status=1)
         self.assert_delivers(self.b, self.a, "staff", *self.as_holder)
         for side in [self.a, self.b], [self.lone]:
@@ -124,8 +125,7 @@ class Confirmations(CutCase):
         self.wait_for_one_ring(self.hosts)
         self.a.cli("publish", "earlier", "healed")
         self.wait(lambda: "healed" in member.payloads(), "the existing subscription")
-        self.assertEqual([reader.groups("message") & {"staff", "earlier"} for reader in readers],
-                         [set(), set()])
+        self.assertEqual(reader.groups("message") & {"staff", "earlier"}, set())
 
     def test_no_receiver_is_current_on_a_lone_daemon(self):
         release = self.folder / "release"

@@ -82,7 +82,7 @@ class Manual(unittest.TestCase):
         # readme_cluster_test.py forms the cluster, and embedding/python_test.py runs the Python.
         self.assertEqual(other_commands("README.md"),
                          ["scripts/run", "scripts/test", *other_commands("docs/containers.md")[:2],
-                          *blocks("../README.md", "Form a cluster").splitlines()])
+                          *map(str.strip, blocks("../README.md", "Form a cluster").splitlines())])
         self.assertEqual(other_commands("docs/getting-started.md"), [])
 
     def test_each_page_is_in_one_part_of_the_index(self):

@@ -31,11 +31,13 @@ class ReadmeCluster(unittest.TestCase):
         network.run("mount", "--bind", str(names), "/etc/hosts")
         terminals = [self.log_in(number, folder / name) for number, name in enumerate(HOSTS)]
 
-        generate, copy, start = blocks("../README.md", "Form a cluster").splitlines()
+        generate, copy, start = blocks("../README.md", "Form a cluster").strip().split("\n", 2)
         terminals[0].run(generate, [])
         terminals[0].run(copy, [])
         for terminal in terminals:
-            terminal.run(start, ["... active in the ring ..."])
+            terminal.run(start, [])
+        for terminal in terminals:
+            terminal.expect(start, ["... active in the ring ..."])
         for terminal in terminals:
             terminal.run("canopy ring", [f"...{name}..." for name in HOSTS])
             terminal.run("canopy doctor", ["ok certificate links use TLS..."])

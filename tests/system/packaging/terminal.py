@@ -37,7 +37,11 @@ class Terminal:
         self.shell.stdin.write(f'{command}\necho "[status $?]"\n'.encode())
         if self._wait_for(r"\[status (\d+)\]\n", command)[1] != "0":
             raise AssertionError(f"`{command}` failed:\n{self._text()}")
-        for line in expected_lines:
+        self.expect(command, expected_lines)
+
+    def expect(self, command, lines):
+        """Waits for lines of the latest command."""
+        for line in lines:
             self._wait_for(line_pattern(line), command)
 
     def _text(self):

@@ -148,7 +148,7 @@ TlsSession::Progress TlsSession::handshake() {
 
 std::size_t TlsSession::read_some(std::span<char> room, Error& error) {
   reads_left_ = tls_reads_per_turn;
-  if (ERR_peek_error() != 0) ERR_clear_error();  // which is slow even without an error
+  ERR_clear_error();
   std::size_t filled = 0;
   while (filled < room.size() && !input_ended()) {
     std::size_t count = 0;
@@ -157,7 +157,6 @@ std::size_t TlsSession::read_some(std::span<char> room, Error& error) {
       break;
     }
     filled += count;
-    if (reads_left_ == 0 && !SSL_has_pending(ssl_.get())) break;  // saves a call that would fail
   }
   if (filled == 0) error = input_ended() ? input_error_ : Error(boost::asio::error::would_block);
   return filled;

@@ -18,7 +18,7 @@ std::uint64_t SubjectRights::restriction_of(std::string_view subject) const {
 }
 
 SubjectRights::Verdict SubjectRights::verdict(const std::string& subject,
-                                              std::function<void(bool)> known) {
+                                              const std::function<void(bool)>& known) {
   constexpr std::size_t entries_max = 4096;
   const std::uint64_t restriction = restriction_of(subject);
   if (restriction == 0) return Verdict::allowed;

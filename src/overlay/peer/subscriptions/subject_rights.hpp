@@ -22,7 +22,7 @@ class SubjectRights {
   bool is_restricted(std::string_view subject) const { return restriction_of(subject) != 0; }
   // If it is unknown, the list is fetched, and `known` is called once that has ended. The caller
   // then asks again. No call comes after this object has been destroyed.
-  Verdict verdict(const std::string& subject, std::function<void(bool has_failed)> known);
+  Verdict verdict(const std::string& subject, const std::function<void(bool has_failed)>& known);
 
  private:
   struct Entry {
