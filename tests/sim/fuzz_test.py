@@ -75,6 +75,15 @@ class Fuzz(unittest.TestCase):
             result = fuzz("--names", "--seeds", f"{seed}..{seed}")
             self.assertEqual(result.returncode, 0, result.stderr)
 
+    def test_seeds_that_once_failed_with_created_names(self):
+        for seed, fault in [(920122, "a deletion ended a later creation beyond a cut"),
+                            (920494, "a deleted log took its name back from a new group"),
+                            (930199, "a deleted log outlasted its tombstone"),
+                            (931132, "a peer that had missed a restriction confirmed a create")]:
+            with self.subTest(fault):
+                result = fuzz("--names", "--seeds", f"{seed}..{seed}")
+                self.assertEqual(result.returncode, 0, result.stderr)
+
     def test_seeds_that_once_failed_with_whole_peers(self):
         seeds = [(348, "the checker overlooked that a live subscriber resumed in a log"),
                  (1148, "an announcement's time in transit hid a missed message"),

@@ -44,6 +44,7 @@ struct LinkUse {
   bool handshake_counted = false;
   bool wants_settings = false;
   bool given_up = false;          // for want of progress
+  bool is_renewed = false;        // This side has closed it to make the peer prove itself again.
   std::weak_ptr<Link> successor;  // waits with reading until this link has been read to its end
   Fragmenter large_frame;
   std::uint64_t bytes_sent = 0;

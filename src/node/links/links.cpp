@@ -245,10 +245,9 @@ std::shared_ptr<Link> Links::another_link(const PeerEntry& entry, const Link& lo
 
 void Links::link_gone(Link& link) {
   end_handshake(link);
-  if (const auto successor = link.use.successor.lock()) {
-    if (!link.was_read_to_end()) report_lost_frames(link);
-    successor->resume_reading();
-  }
+  const auto successor = link.use.successor.lock();
+  if ((successor || link.use.is_renewed) && !link.was_read_to_end()) report_lost_frames(link);
+  if (successor) successor->resume_reading();
   links_.erase(link.number());
   if (shutting_down_ && links_.empty()) end_shutdown();
 }
@@ -301,8 +300,7 @@ void Links::recheck_certificates() {
     if (expired_only && now <= link->tls()->peer_expiry()) continue;
     const auto problem = tls_.recheck(*link->tls(), now);
     if (!problem) continue;
-    PeerEntry* entry = link->use.entry;
-    if (problem->kind == TlsProblem::Kind::revoked || !entry || entry->link != link) {
+    if (problem->kind == TlsProblem::Kind::revoked || !established) {
       tls_.count(problem->kind);
       link->fail({StreamEnd::Kind::failed, "TLS: " + problem->text});
     } else if (allowance == 0) {
@@ -313,8 +311,10 @@ void Links::recheck_certificates() {
                 tls_.credentials()->secret_ids().empty()
                     ? problem->text
                     : "it began under a secret that has been removed, so a new link must follow");
+      link->use.is_renewed = true;
       link->leave();
-      lose_link(*entry, Disconnect::idle);
+      PeerEntry* entry = link->use.entry;
+      if (entry && entry->link == link) lose_link(*entry, Disconnect::idle);
     }
   }
 }

@@ -63,6 +63,8 @@ void Definitions::ask_root(const wire::GroupState& stored) {
 }
 
 void Definitions::reconcile(const wire::GroupState& stored, const wire::GroupState& current) {
+  // The name was deleted, and then created by a root that had no tombstone to count its lives from.
+  if (current.is_created_without_log() && current.life <= stored.life) return set_aside(stored);
   if (current.name != stored.name || current.life < stored.life)
     return finish(stored.group, errc::unavailable);
   if (!is_rival(stored, current)) return update(stored, current);

@@ -97,19 +97,38 @@ void GroupAdmin::add_default_manager(const Key& peer) {
     default_managers_.push_back(peer);
 }
 
+// A peer that may have missed changes would report, and act on, rights that have been revoked.
+template <class Done, class Task>
+void GroupAdmin::when_current(const GroupName& group, const Done& done, Task task) {
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  const auto run = [this, name, done, task](errc) {
+    if (node_.refuse(done, &name)) return;
+    if (!offline_.is_current()) return done->fail(OperationContext::closed_name_error());
+    task(name);
+    node_.after_input();
+  };
+  offline_.is_current() ? run({}) : offline_.hold(0, std::chrono::seconds(5), run);
+}
+
 void GroupAdmin::create(const GroupName& group, GroupMode mode,
                         const std::shared_ptr<Promise<>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name) || !done->commit()) return;
-  begin_create(name, {.mode = mode}, nullptr,
-               [done](auto error, const auto&) { done->complete(error); });
-  node_.after_input();
+  when_current(group, done, [=, this](const wire::GroupName& name) {
+    if (!done->commit()) return;
+    begin_create(name, {.mode = mode}, nullptr,
+                 [done](auto error, const auto&) { done->complete(error); });
+  });
 }
 
 void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
                         const std::shared_ptr<Promise<CreateResult>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name) || !done->commit()) return;
+  when_current(group, done, [=, this](const wire::GroupName& name) {
+    if (done->commit()) check_and_create(name, options, done);
+  });
+}
+
+void GroupAdmin::check_and_create(const wire::GroupName& name, const CreateOptions& options,
+                                  const std::shared_ptr<Promise<CreateResult>>& done) {
   AccessList access = options.access;
   if (access.manage == Grant{.everybody = false}) {
     access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
@@ -126,7 +145,6 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
     return done->fail(explained(errc::limit, ErrorCause::table_full, "the interest table is full"));
   begin_create(name, options, to_wire(access),
                [done](auto error, const CreateResult& result) { done->complete(error, result); });
-  node_.after_input();
 }
 
 void GroupAdmin::begin_create(const wire::GroupName& name, const CreateOptions& options,
@@ -213,16 +231,8 @@ scribe::StateCompletion GroupAdmin::tells(
 
 void GroupAdmin::access(const GroupName& group,
                         const std::shared_ptr<Promise<GroupDefinition>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return;
-  const auto look = [this, name, done](errc) {
-    if (!offline_.is_current()) return done->fail(OperationContext::closed_name_error());
-    if (node_.refuse(done, &name)) return;
-    node_.scribe().look(name, tells(done));
-  };
-  // A peer that may have missed changes would report rights that have been revoked.
-  offline_.is_current() ? look({}) : offline_.hold(0, std::chrono::seconds(5), look);
-  node_.after_input();
+  when_current(group, done,
+               [=, this](const wire::GroupName& name) { node_.scribe().look(name, tells(done)); });
 }
 
 void GroupAdmin::restrictions(const GroupName& group,
@@ -242,24 +252,28 @@ void GroupAdmin::restrictions(const GroupName& group,
 void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
                             const std::string& secret,
                             const std::shared_ptr<Promise<GroupDefinition>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name) || !done->commit()) return;
-  if (offline_.is_offline()) return done->fail(errc::unreachable);
-  const auto change = [=, this](boost::system::error_code error) {
-    if (error) return done->complete(error, {});
-    const scribe::StateCompletion finish = after_storing(after_confirming(name, tells(done)));
-    node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
-                              after_rematching(name, to_wire(access), finish));
-  };
-  restricts_use(access) ? confirmer_.require_storage(name, GroupMode::best_effort, change)
-                        : change({});
-  node_.after_input();
+  when_current(group, done, [=, this](const wire::GroupName& name) {
+    if (!done->commit()) return;
+    if (offline_.is_offline()) return done->fail(errc::unreachable);
+    const auto change = [=, this](boost::system::error_code error) {
+      if (error) return done->complete(error, {});
+      const scribe::StateCompletion finish = after_storing(after_confirming(name, tells(done)));
+      node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
+                                after_rematching(name, to_wire(access), finish));
+    };
+    restricts_use(access) ? confirmer_.require_storage(name, GroupMode::best_effort, change)
+                          : change({});
+  });
 }
 
 void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
                               const std::shared_ptr<Promise<>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return;
+  when_current(group, done,
+               [=, this](const wire::GroupName& name) { begin_deletion(name, secret, done); });
+}
+
+void GroupAdmin::begin_deletion(const wire::GroupName& name, const std::string& secret,
+                                const std::shared_ptr<Promise<>>& done) {
   if (offline_.is_offline()) return done->fail(errc::unreachable);
   const auto remove = [this, name, secret, done](const wire::GroupState& before,
                                                  boost::system::error_code obstacle) {
@@ -281,7 +295,6 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
         node_.scribe().access_control().prove(state.group, wire::Right::manage, token_key(secret));
     durable::await_bridges(logs_, state, proof, std::bind_front(remove, state));
   });
-  node_.after_input();
 }
 
 void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& options,

@@ -35,6 +35,12 @@ class GroupAdmin {
   void add_default_manager(const Key& peer);
 
  private:
+  // Calls `task` with the group's full name once this peer is current, or else fails `done`.
+  template <class Done, class Task>
+  void when_current(const GroupName& group, const Done& done, Task task);
+  void begin_deletion(const wire::GroupName& name, const std::string& secret,
+                      const std::shared_ptr<Promise<>>& done);
+
   // Wraps the completion of a change to a group, so that publishers and patterns know of the change
   // before the caller does. An offline node cannot confirm a change (offline_hold.hpp).
   template <class Done>
@@ -55,6 +61,8 @@ class GroupAdmin {
 
   // These are the steps of a create, in their order.
   using OnCreated = std::function<void(boost::system::error_code, CreateResult)>;
+  void check_and_create(const wire::GroupName& name, const CreateOptions& options,
+                        const std::shared_ptr<Promise<CreateResult>>& done);
   void begin_create(const wire::GroupName& name, const CreateOptions& options,
                     const wire::AccessRef& access, const OnCreated& done);
   void create_group(const wire::GroupName& name, const CreateOptions& options,

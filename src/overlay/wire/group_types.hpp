@@ -119,6 +119,7 @@ struct GroupState {
   static constexpr std::size_t publishers_max = 16;
 
   bool deleted() const noexcept { return life % 2 == 1; }
+  bool is_created_without_log() const noexcept { return created && mode != GroupMode::durable; }
   // Such a tombstone does not expire, because a gateway takes a log without one for a restored log.
   // Roots without generations may not have recorded the removal.
   bool awaits_log_removal() const noexcept {

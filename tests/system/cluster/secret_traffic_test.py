@@ -119,7 +119,10 @@ class Hosts(DefaultsCase):
             count = 0
             while not stopped.wait(LINE_INTERVAL_S):
                 for name, publisher in publishers.items():
-                    publisher.process.stdin.write(f"{name} {count}\n".encode())
+                    try:
+                        publisher.process.stdin.write(f"{name} {count}\n".encode())
+                    except BrokenPipeError:
+                        self.fail(f"{name} has ended: {publisher.output()}")
                 count += 1
             return count
 

@@ -354,8 +354,8 @@ class Actions(BrowserCase):
         for page, name, text in self.pages():
             self.visit(self.a, page, name)
             self.see(text)
-            self.assertEqual(self.select("html, .table", "e.scrollWidth - e.clientWidth"),
-                             [0] * len(self.select("html, .table")), page)
+            overflows = self.select("html, .table", "e.scrollWidth - e.clientWidth")
+            self.assertEqual(set(overflows), {0}, page)
             unlabelled = self.select("input:not([type=hidden]), select, textarea",
                                      "!e.labels.length && !e.ariaLabel && e.outerHTML")
             self.assertEqual([each for each in unlabelled if each], [], page)

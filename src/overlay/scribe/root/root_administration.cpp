@@ -126,7 +126,9 @@ boost::system::error_code RootAdministration::remove(const wire::GroupChange& ch
   ++core_.counters.groups_deleted;
   RootRecord& record = *states_.registry().find(change.group);
   remember_request(record.state, request);
-  roots_.assign_generation(record.state);
+  // The deletion ends all creations up to now, also those on the other side of a cut.
+  record.state.generation =
+      std::max(record.state.generation, core_.events.history_of(record.state).next_generation);
   ++record.state.life;
   ++record.state.version;
   record.state.created = false;

@@ -12,10 +12,12 @@ namespace canopy::scribe {
 namespace {
 
 // Whether `later` was created after the deletion of `earlier`. Their lives do not show that if the
-// tombstone between them had expired.
+// tombstone between them had expired, or was on the other side of a cut.
 bool is_later_generation(const wire::GroupState& later, const wire::GroupState& earlier) {
-  return earlier.generation != 0 && earlier.generation <= later.deleted_generation &&
-         earlier.generation < later.generation;
+  // A durable group with a new generation may be the deleted one, offered again by its gateway.
+  const bool has_ended = earlier.generation <= later.deleted_generation ||
+                         (earlier.deleted() && later.is_created_without_log());
+  return has_ended && earlier.generation != 0 && earlier.generation < later.generation;
 }
 
 }  // namespace

@@ -151,10 +151,12 @@ bool Roots::assign_generation(wire::GroupState& state) const {
 }
 
 // A gateway cannot tell a restored log from one whose deletion it has missed. The tombstone stays
-// until the gateway has removed the log. If none is left, the log's group exists again.
+// until the gateway has removed the log. If none is left, the log's group exists again, unless the
+// name has been created anew.
 void Roots::adopt_from_gateway(wire::GroupState state) {
-  const bool is_decidable = registry_.find(state.group) != nullptr || majority_.is_ring_whole();
-  if (is_decidable && !state.deleted() && is_obsolete(state)) state.generation = 0;
+  const RootRecord* known = registry_.find(state.group);
+  const bool may_return = known ? !known->state.is_created_without_log() : majority_.is_ring_whole();
+  if (may_return && !state.deleted() && is_obsolete(state)) state.generation = 0;
   adopt(state);
 }
 

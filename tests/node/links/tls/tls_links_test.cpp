@@ -25,6 +25,11 @@ class TlsLinksTest : public ::testing::Test {
     peer.links->use_tls(std::make_shared<const TlsCredentials>(files), required);
   }
 
+  static void give_secrets(TestPeer& peer, const std::vector<std::string>& secrets) {
+    peer.links->use_tls(std::make_shared<const TlsCredentials>(secrets, peer.descriptor().name),
+                        true);
+  }
+
   bool exchange_probes(TestPeer& a, TestPeer& b) {
     const auto expected = a.received_count + b.received_count + 2;
     a.links->send(a.ref_of(b), probe(1));
@@ -97,6 +102,45 @@ TEST_F(TlsLinksTest, ALinkEndsWithItsCertificateAndContinuesWithTheRenewedOne) {
   ASSERT_TRUE(run_until(io_, [&] { return !b.disconnections.empty(); }));
   EXPECT_TRUE(exchange_probes(a, b));
   EXPECT_EQ(a.links->counters().lost + b.links->counters().lost, 0U);
+}
+
+TEST_F(TlsLinksTest, TheLinksOfARemovedSecretCloseAFewAtATime) {
+  constexpr std::size_t link_count = 16;
+  PeerSettings settings;
+  settings.options.idle_time_max = 400ms;  // makes the periodic check frequent
+  TestPeer a(io_, settings);
+  a.want_all = true;
+  give_secrets(a, {"old"});
+  std::list<TestPeer> others;
+  while (others.size() < link_count) {
+    TestPeer& other = others.emplace_back(io_, PeerSettings{"p" + std::to_string(others.size())});
+    give_secrets(other, {"old", "new"});
+    a.links->send(a.ref_of(other), probe(1));
+  }
+  ASSERT_TRUE(run_until(io_, [&] { return a.connections.size() == link_count; }));
+  give_secrets(a, {"new"});
+  ASSERT_TRUE(run_until(io_, [&] { return !a.disconnections.empty(); }));
+  EXPECT_LT(a.disconnections.size(), link_count);
+  EXPECT_TRUE(run_until(io_, [&] { return a.disconnections.size() == link_count; }));
+}
+
+TEST_F(TlsLinksTest, ARenewedLinkThatCannotBeReadToItsEndIsReported) {
+  boost::asio::io_context hanging;
+  PeerSettings settings;
+  settings.options.drain_time_max = 50ms;
+  TestPeer a(io_, settings);
+  TestPeer b(hanging, {.name = "b"});
+  give_secrets(a, {"old"});
+  give_secrets(b, {"old", "new"});
+  a.links->send(a.ref_of(b), probe(1));
+  const MonoTime end = mono_now() + deadline;
+  while (b.received_count == 0 && mono_now() < end) {
+    run_ready(io_);
+    run_ready(hanging);
+  }
+  ASSERT_EQ(b.received_count, 1U);
+  give_secrets(a, {"new"});
+  EXPECT_TRUE(run_until(io_, [&] { return !a.unreachables.empty(); }));
 }
 
 TEST_F(TlsLinksTest, UnfinishedHandshakesAreLimitedInNumberAndTime) {
