@@ -198,10 +198,13 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   wire::GroupState state = supersedes(b, a) ? b : a;
   if (a.name != b.name) return state;
   state.epoch = std::max(a.epoch, b.epoch);
-  state.log_removed = std::max(a.log_removed, b.log_removed);
+  const bool differ_in_generation = is_later_generation(a, b) || is_later_generation(b, a);
+  // If a later generation has begun to count its lives anew, the removal is not one of its logs.
+  const wire::LogRemoval removal = std::max(a.log_removed, b.log_removed);
+  if (!differ_in_generation || removal.life < state.life) state.log_removed = removal;
   if (a.listing_root != b.listing_root && !supersedes(a, b) && !supersedes(b, a))
     state.listing_root = 0;
-  if (is_later_generation(a, b) || is_later_generation(b, a)) return state;
+  if (differ_in_generation) return state;
   // A deletion ends every generation that it has met.
   if (a.life == b.life || state.deleted()) {
     state.generation = std::max(a.generation, b.generation);
