@@ -150,7 +150,11 @@ class Process:
         return "\n".join(f"  {self.name}: {line}" for line in lines[-LOG_TAIL_LINES:])
 
     def failure(self, problem: str) -> Failure:
-        return Failure(f"{self.name} {problem}; its log ends:\n{self.log_tail()}")
+        """The problem comes last, because a test runner may show only the end."""
+        status = self.process.poll() if self.started else None
+        ending = f" (killed by signal {-status})" if status and status < 0 else ""
+        return Failure(f"the log of {self.name} ends:\n{self.log_tail()}\n"
+                       f"{self.name} {problem}{ending}")
 
     def check_running(self) -> None:
         if not self.is_running():

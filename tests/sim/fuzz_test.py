@@ -80,7 +80,8 @@ class Fuzz(unittest.TestCase):
                             (920494, "a deleted log took its name back from a new group"),
                             (930199, "a deleted log outlasted its tombstone"),
                             (931132, "a peer that had missed a restriction confirmed a create"),
-                            (941395, "an earlier log's removal made a deletion seem a restore")]:
+                            (941395, "an earlier log's removal made a deletion seem a restore"),
+                            (966027, "a change to a group deleted beyond a cut was confirmed")]:
             with self.subTest(fault):
                 result = fuzz("--names", "--seeds", f"{seed}..{seed}")
                 self.assertEqual(result.returncode, 0, result.stderr)

@@ -204,7 +204,12 @@ void GroupAdmin::finish_create(const wire::GroupName& name, const CreateOptions&
   const auto confirm = [=, this] {
     const bool is_open = options.mode <= GroupMode::best_effort && !restricts_use(options.access);
     if (is_open || (result.existed && confirmer_.is_confirmed(name))) return done({}, result);
-    confirmer_.confirm(name, [=](boost::system::error_code error) { done(error, result); });
+    const auto has_settings = [options](const wire::GroupState& group) {
+      return group.mode >= static_cast<wire::GroupMode>(options.mode) &&
+             !differing_setting(options, group, {});
+    };
+    confirm_change(name, has_settings,
+                   [=](boost::system::error_code error) { done(error, result); });
   };
   if (options.subjects.empty()) return confirm();
   interest_.introduce_log(name, encode_subjects(options), confirm);
@@ -257,7 +262,8 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
     if (offline_.is_offline()) return done->fail(errc::unreachable);
     const auto change = [=, this](boost::system::error_code error) {
       if (error) return done->complete(error, {});
-      const scribe::StateCompletion finish = after_storing(after_confirming(name, tells(done)));
+      const scribe::StateCompletion finish =
+          after_storing(after_confirming(name, Effect::sets_list, tells(done)));
       node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
                                 after_rematching(name, to_wire(access), finish));
     };
@@ -283,8 +289,9 @@ void GroupAdmin::begin_deletion(const wire::GroupName& name, const std::string& 
       done->complete(error);
     };
     // Deleting a restricted group revokes all of its rights.
-    const auto finish = after_storing(
-        scribe::is_restricted(before.access) ? after_confirming(name, complete) : complete);
+    const auto finish = after_storing(scribe::is_restricted(before.access)
+                                          ? after_confirming(name, Effect::deletes, complete)
+                                          : complete);
     node_.scribe().remove(name, token_key(secret),
                           [before, finish](auto error, const auto&) { finish(error, before); });
   };
@@ -321,13 +328,35 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
   logs_.create(std::move(call), define, done);
 }
 
-scribe::StateCompletion GroupAdmin::after_confirming(const wire::GroupName& name,
+scribe::StateCompletion GroupAdmin::after_confirming(const wire::GroupName& name, Effect effect,
                                                      const scribe::StateCompletion& done) {
   return [=, this](boost::system::error_code error, const wire::GroupState& state) {
     if (error && error != errc::unconfirmed) return done(error, state);
-    confirmer_.confirm(
-        name, [=](boost::system::error_code named) { done(named ? named : error, state); });
+    const auto finish = [=](boost::system::error_code named) {
+      done(named ? named : error, state);
+    };
+    if (effect == Effect::deletes) return confirmer_.confirm(name, finish);
+    const auto has_list = [list = state.access](const wire::GroupState& group) {
+      return scribe::mark_of(scribe::merged(group.access, list)) == scribe::mark_of(group.access);
+    };
+    confirm_change(name, has_list, finish);
   };
+}
+
+// The census brings together what both sides of a cut have done, which may undo the change.
+void GroupAdmin::confirm_change(const wire::GroupName& name, const HasChange& has_change,
+                                const peer::Confirmer::Done& done) {
+  const auto check = [=](boost::system::error_code error, const wire::GroupState& group) {
+    if (error ? error != errc::no_such_group : has_change(group)) return done(error);
+    done(with_text(errc::conflict, ErrorCause::none,
+                   "the group was deleted or changed at the same time, so this change is not in "
+                   "force: repeat the call"));
+  };
+  confirmer_.confirm(name, [=, this](boost::system::error_code error) {
+    if (error) return done(error);
+    node_.scribe().look(name, check);
+    node_.after_input();
+  });
 }
 
 scribe::StateCompletion GroupAdmin::after_storing(const scribe::StateCompletion& done) {

@@ -56,8 +56,12 @@ class GroupAdmin {
   // Wraps the completion of a change, so that a durable group's gateway learns of it first.
   scribe::StateCompletion after_storing(const scribe::StateCompletion& done);
   // Wraps the completion of a change, so that it succeeds only once every daemon has the change.
-  scribe::StateCompletion after_confirming(const wire::GroupName& name,
+  enum class Effect : std::uint8_t { sets_list, deletes };
+  scribe::StateCompletion after_confirming(const wire::GroupName& name, Effect effect,
                                            const scribe::StateCompletion& done);
+  using HasChange = std::function<bool(const wire::GroupState&)>;
+  void confirm_change(const wire::GroupName& name, const HasChange& has_change,
+                      const peer::Confirmer::Done& done);
 
   // These are the steps of a create, in their order.
   using OnCreated = std::function<void(boost::system::error_code, CreateResult)>;

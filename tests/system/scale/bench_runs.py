@@ -20,7 +20,7 @@ def run_bench(*words, status=0):
                             capture_output=True, text=True, timeout=TIMEOUT_S)
     if result.returncode == NOT_ALLOWED:
         raise unittest.SkipTest(result.stderr)
-    assert result.returncode == status, result
+    assert result.returncode == status, f"{result.args}\n{result.stdout}\n{result.stderr}"
     return result
 
 

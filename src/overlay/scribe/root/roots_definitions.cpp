@@ -155,7 +155,8 @@ bool Roots::assign_generation(wire::GroupState& state) const {
 // name has been created anew.
 void Roots::adopt_from_gateway(wire::GroupState state) {
   const RootRecord* known = registry_.find(state.group);
-  const bool may_return = known ? !known->state.is_created_without_log() : majority_.is_ring_whole();
+  const bool may_return =
+      known ? !known->state.is_created_without_log() : majority_.is_ring_whole();
   if (may_return && !state.deleted() && is_obsolete(state)) state.generation = 0;
   adopt(state);
 }
