@@ -81,6 +81,8 @@ class Fuzz(unittest.TestCase):
                             (930199, "a deleted log outlasted its tombstone"),
                             (931132, "a peer that had missed a restriction confirmed a create"),
                             (941395, "an earlier log's removal made a deletion seem a restore"),
+                            (962167, "a root that had missed a deletion created the log again"),
+                            (965105, "a new durable group relied on the log of a deleted one"),
                             (966027, "a change to a group deleted beyond a cut was confirmed")]:
             with self.subTest(fault):
                 result = fuzz("--names", "--seeds", f"{seed}..{seed}")

@@ -208,7 +208,7 @@ void Client::create(Call call, Define define, scribe::CreateCompletion done) {
 // Looks for the log, or else for a store that can create it, until one appears or the time is up.
 void Client::place(const Creation& creation) {
   finder_.find(name_of(creation.call), [this, creation](const Location& location) {
-    if (location.home) return creation.define({}, creation.done);
+    if (location.home) return define(creation, location);
     // Another application's store is not used while a gateway that may be a daemon's is silent.
     const bool may_find_better = location.is_last_resort && location.uncertain;
     if (!location.stores.empty() && !may_find_better) return define(creation, location);
@@ -229,7 +229,9 @@ void Client::refuse(const Creation& creation, const Location& location) {
 
 void Client::define(const Creation& creation, const Location& location) {
   const auto defined = [=, this](error_code error, const scribe::CreateOutcome& outcome) {
-    if (error && error != errc::unconfirmed) return creation.done(error, outcome);
+    // If the group is new, the home's log is that of a deleted one, which the gateway has missed.
+    const bool has_log = location.home && outcome.existed;
+    if (has_log || (error && error != errc::unconfirmed)) return creation.done(error, outcome);
     create_log(creation.call, location, [done = creation.done, outcome](Answer&& answer) {
       done(error_code_of(answer), outcome);
     });

@@ -56,6 +56,8 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
     const errc error = error_of(answer);
     if (error == errc{}) {
       location.home = gateway;
+      location.preferred_store = answer.store();
+      location.stores.insert_or_assign(answer.store(), gateway);
     } else if (error != errc::no_such_group) {
       if (error != errc::no_storage) location.uncertain = true;
     } else {

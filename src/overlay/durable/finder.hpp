@@ -15,7 +15,7 @@ namespace canopy::durable {
 struct Location {
   std::optional<PeerDescriptor> home;  // The gateway that serves the log.
 
-  // The other fields are complete only if there is no home.
+  // If there is a home, its store is the preferred one, and the other fields are incomplete.
   std::map<std::uint64_t, PeerDescriptor> stores;  // It has a working gateway for each store.
   // The store for a new log. This node's is preferred, and then a daemon's.
   std::uint64_t preferred_store = 0;

@@ -182,6 +182,7 @@ void Administration::on_change(const wire::GroupChange& change) {
     const bool is_valid = !record || core_.events.validity_of(record->state) == Validity::valid;
     return answer(change, is_valid ? boost::system::error_code() : errc::unavailable);
   }
+  if (roots_.is_outdated(change.group)) return;
   if (change.kind == wire::ChangeKind::look) return answer(change, {});
   if (const auto* known = state().answers.find(change.origin, change.nonce)) {
     if (known->reply && change.origin != core_.self) core_.send(change.origin, *known->reply);

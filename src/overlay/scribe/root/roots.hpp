@@ -136,6 +136,9 @@ class Roots {
   // --- Records of created names, and minorities (roots_definitions.cpp) ---
   // Whether the group's root must take no messages for now.
   bool must_wait(const Id& id);
+  // Whether this root is behind the name's record. Until its next review has settled that, it
+  // leaves questions and changes unanswered, and their askers repeat them.
+  bool is_outdated(const Id& id) const;
   bool awaits_majority() { return majority_.is_lost(); }
   void adopt_from_gateway(wire::GroupState state);
   // Returns whether the state had no generation, and has one now.

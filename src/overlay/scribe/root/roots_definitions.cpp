@@ -161,6 +161,11 @@ void Roots::adopt_from_gateway(wire::GroupState state) {
   adopt(state);
 }
 
+bool Roots::is_outdated(const Id& id) const {
+  const RootRecord* record = registry_.find(id);
+  return record && record->is_own() && core_.events.validity_of(record->state) != Validity::valid;
+}
+
 bool Roots::must_wait(const Id& id) {
   const wire::GroupState& state = registry_.find(id)->state;
   if (!is_user_group(state.name)) return false;
