@@ -7,6 +7,7 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.full_run import FULL
 from harness.process import Process
 from support.cluster_case import joins
 from support.defaults_case import DefaultsCase, new_secret
@@ -19,6 +20,8 @@ ETH_P_ALL = 3
 LINE_INTERVAL_S = 0.05
 RELOADED = "reloaded the secret file"
 GROUPS = "plain", "ordered"
+# The quick tests share the processor, and a daemon that they starve must not count as failed.
+TIMERS = () if FULL else ("--pastry-probe-timeout", "40s", "--pastry-lease", "1min")
 
 
 @contextlib.contextmanager
@@ -107,7 +110,7 @@ class Hosts(DefaultsCase):
 
     def test_nine_hosts_under_load_rotate_their_secret_and_lose_nothing(self):
         old, new = new_secret(), new_secret()
-        peers = self.ring(HOSTS, lambda peer: self.secret_option(peer.name, old))
+        peers = self.ring(HOSTS, lambda peer: [*self.secret_option(peer.name, old), *TIMERS])
         peers[0].cli("create", "ordered", "--mode", "ordered")
         subscribers = [self.subscribe(peer, *GROUPS) for peer in peers]
         publishers = {f"{peer.name}-{group}": self.enterContext(Process(
