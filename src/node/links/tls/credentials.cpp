@@ -47,7 +47,8 @@ OpenSslPtr<SSL_CTX> new_peer_context() {
   // A resumed session would skip the certificate checks.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+  // Links that release their buffers reuse each other's, which are still in the processor's cache.
+  SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_default_read_buffer_len(context, read_ahead_bytes);
   return owner;

@@ -18,8 +18,6 @@ namespace {
 
 constexpr std::size_t tls_record_bytes = SSL3_RT_MAX_PLAIN_LENGTH;
 constexpr std::size_t tls_write_bytes_max = std::size_t{256} << 10;
-// Smaller pieces are copied together, which costs less than a record for each.
-constexpr std::size_t own_record_bytes_min = std::size_t{8} << 10;
 constexpr int tls_reads_per_turn = 4;
 
 // The sessions of a thread pass one output buffer around.
@@ -171,21 +169,26 @@ bool TlsSession::encrypt(std::string_view bytes) {
   return SSL_write(ssl_.get(), bytes.data(), static_cast<int>(bytes.size())) > 0;
 }
 
+// Copying costs less than a further record, so only the last record is not full.
 bool TlsSession::encrypt_some(std::span<const boost::asio::const_buffer> pieces) {
   if (output_.empty()) output_.swap(spare_tls_output());
   std::array<char, tls_record_bytes> record;
   std::size_t used = 0;
   const auto finish_record = [&] { return encrypt({record.data(), std::exchange(used, 0)}); };
   for (const boost::asio::const_buffer& piece : pieces) {
-    const std::string_view bytes(
-        static_cast<const char*>(piece.data()),
-        std::min(piece.size(), tls_write_bytes_max - plaintext_in_output_));
+    std::string_view bytes(static_cast<const char*>(piece.data()),
+                           std::min(piece.size(), tls_write_bytes_max - plaintext_in_output_));
     plaintext_in_output_ += bytes.size();
-    if (bytes.size() >= own_record_bytes_min) {
-      if (!finish_record() || !encrypt(bytes)) return false;
-    } else {
-      if (used + bytes.size() > record.size() && !finish_record()) return false;
-      used += bytes.copy(record.data() + used, bytes.size());
+    while (!bytes.empty()) {
+      std::size_t taken = used == 0 ? bytes.size() - bytes.size() % record.size() : 0;
+      if (taken == 0) {
+        taken = bytes.copy(record.data() + used, record.size() - used);
+        used += taken;
+      } else if (!encrypt(bytes.substr(0, taken))) {
+        return false;
+      }
+      bytes.remove_prefix(taken);
+      if (used == record.size() && !finish_record()) return false;
     }
   }
   return finish_record();
