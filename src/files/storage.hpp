@@ -40,7 +40,7 @@ class Source {
 struct InstallOutcome {
   std::vector<std::string> warnings = {};
   std::vector<std::string> added = {};  // the host's entries that a replacement has left in place
-  Losses losses = {};                   // those that are no longer in place
+  Losses losses = {};                   // those that --discard-changes has given up
   bool may_differ = false;              // some have the places of sent ones
 };
 

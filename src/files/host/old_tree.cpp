@@ -131,6 +131,7 @@ void OldTree::move_late_entries() {
   if (const Problem problem = walk.run(OldTreeWalk::Deletes::nothing))
     workspace_->warn_once(id + " move", "cannot carry over an entry: " + problem.text);
   walk.report();
+  returned = walk.returned();
   add_conflicts(walk.conflicts());
 }
 

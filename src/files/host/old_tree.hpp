@@ -35,6 +35,7 @@ class OldTree {
 
   std::string id;  // the hidden name
   SwapRecord record;
+  Names returned;  // the sent files that the host changed during the swap, and that are back
 
  private:
   OldTree(Workspace& workspace, std::string hidden_name, SwapRecord stored);

@@ -17,10 +17,11 @@ Problem OldTreeWalk::run(Deletes deletes) {
     if (const auto top = find_item(root, tree_)) visit(root, *top, {}, deletes);
   }));
   for (const std::string& path : std::exchange(late_, {})) {
-    note(attempt([&] {
-      mover_.move(path, false);
-      if (!conflicts_.contains(path)) moved_.insert(path);
-    }));
+    const Problem problem = attempt([&] { mover_.move(path, false); });
+    note(problem);
+    // An installation must name what it leaves behind. A later sweep just tries again.
+    if (problem && record_.stage() == SwapRecord::SWAPPING) conflicts_.insert(path);
+    if (!problem && !conflicts_.contains(path)) moved_.insert(path);
   }
   note(attempt([this] { mover_.finish(); }));
   return std::exchange(problem_, {});
@@ -63,11 +64,33 @@ void OldTreeWalk::visit(const OpenFile& parent, const DirectoryItem& item, const
   else if (item.is_directory)
     visit_directory(parent, item.name, place, deletes);
   else if (deletes == Deletes::nothing)
-    return;
+    rescue_late_write(parent, item, place);
   else if (!may_delete(parent, item.name, place))
     conflicts_.insert(place.path);
   else if (::unlinkat(parent.fd(), item.name.c_str(), 0) != 0 && errno != ENOENT)
     throw_errno("remove", parent.path() + '/' + item.name);
+}
+
+// The host may have changed a sent file between the survey and the swap.
+void OldTreeWalk::rescue_late_write(const OpenFile& parent, const DirectoryItem& item,
+                                    const Place& place) {
+  if (record_.stage() != SwapRecord::SWAPPING || !record_.moves_own_entries() || place.is_discarded)
+    return;
+  const OpenFile root = workspace_.open_root();
+  const std::filesystem::path path = place.path;
+  const auto status = parent.find(item.name);
+  if (!status) return;
+  if (status->st_nlink > 1) {
+    const auto above = root.open_below(path.parent_path());
+    const auto installed = above ? above->find(path.filename()) : std::nullopt;
+    if (installed && installed->st_ino == status->st_ino) return;
+  }
+  writers_.until_closed(parent, item.name);
+  if (sent_.is_unchanged(parent, item.name, place.hash)) return;
+  auto above = mirror_parent(root, tree_, root, path);
+  const bool is_back = above && put_back(parent, item.name, Writable(std::move(*above)).get(),
+                                         path.filename(), place.hash, sent_, writers_);
+  (is_back ? returned_ : conflicts_).insert(place.path);
 }
 
 // A file with a further name lives on in a later tree, and is judged there.

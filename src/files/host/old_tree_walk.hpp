@@ -1,7 +1,9 @@
 // Searches or empties an old tree, in which programs may still write. It deletes only what is
-// Canopy's. New entries move to the installed tree, and changed files stay, as conflicts.
+// Canopy's. New entries move to the installed tree, and changed files stay, as conflicts. Directly
+// after the swap, changed files go back to their places instead.
 #pragma once
 
+#include "files/host/displaced.hpp"
 #include "files/host/entry_mover.hpp"
 
 namespace canopy::files {
@@ -22,6 +24,7 @@ class OldTreeWalk {
   // Warns if it has moved entries.
   void report() const;
   const Names& conflicts() const noexcept { return conflicts_; }
+  const Names& returned() const noexcept { return returned_; }
 
  private:
   struct Place {
@@ -35,6 +38,7 @@ class OldTreeWalk {
              Deletes deletes);
   void visit_directory(const OpenFile& parent, const std::string& name, const Place& place,
                        Deletes deletes);
+  void rescue_late_write(const OpenFile& parent, const DirectoryItem& item, const Place& place);
   bool may_delete(const OpenFile& parent, const std::string& name, const Place& place);
   void note(const Problem& problem);
 
@@ -50,6 +54,8 @@ class OldTreeWalk {
   EntryMover mover_;
   std::set<std::string, std::greater<>> late_;  // a journal comes before its database
   Names moved_;
+  Names returned_;
+  WriterWait writers_;
   Problem problem_;
 };
 

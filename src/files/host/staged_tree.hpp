@@ -115,7 +115,7 @@ bool has_contents(EntryTree& tree, const Manifest& manifest, std::size_t index);
 [[noreturn]] void throw_changed_meanwhile(const Listing& listing, std::size_t index);
 
 // Installs by renaming each changed entry (merging.cpp). It ends with swap_into_place() for the
-// replaced names, so that a failure there undoes the merge too.
+// replaced names.
 void merge_into_place(StagedTree& tree);
 
 // Installs by swapping each replaced name (swapping.cpp). check_swappable() throws if that is

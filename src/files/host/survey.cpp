@@ -30,11 +30,8 @@ bool is_movable(const OpenFile& parent, const DirectoryItem& item) {
     const auto status = parent.find(name);
     return !status || status->st_uid == ::geteuid();
   };
-  const struct stat above = parent.status();
-  if ((above.st_mode & S_ISVTX) != 0 && ::geteuid() != 0 && above.st_uid != ::geteuid())
-    if (const auto status = parent.find(item.name); status && status->st_uid != ::geteuid())
-      return false;
-  return may_write(".") && (!item.is_directory || may_write(item.name));
+  return !is_held_by_sticky_bit(parent, item.name) && may_write(".") &&
+         (!item.is_directory || may_write(item.name));
 }
 
 // An SQLite database and its journals are valid only together, so they stay or go as one.
@@ -249,6 +246,15 @@ class Surveyor {
 }  // namespace
 
 Survey survey_tree(StagedTree& tree, std::size_t top) { return Surveyor(tree, top).run(); }
+
+bool is_held_by_sticky_bit(const OpenFile& parent, const std::string& name) {
+  const struct stat above = parent.status();
+  if ((above.st_mode & S_ISVTX) == 0 || above.st_uid == ::geteuid()) return false;
+  const auto status = parent.find(name);
+  if (!status || status->st_uid == ::geteuid()) return false;
+  // The privilege that lifts the sticky bit is also the one that allows O_NOATIME.
+  return static_cast<bool>(attempt([&] { parent.open(".", O_DIRECTORY | O_NOATIME); }));
+}
 
 // The kernel's list also has mounted files, and the mounts below excluded directories.
 void check_no_mounts(const OpenFile& root, const Names& names) {

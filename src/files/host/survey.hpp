@@ -22,6 +22,9 @@ struct Survey {
 // Throws FileError if an entry could not stay, or a list exceeds `entries_max`.
 Survey survey_tree(StagedTree& tree, std::size_t top);
 
+// Whether this process may not move the entry, because its directory is sticky.
+bool is_held_by_sticky_bit(const OpenFile& parent, const std::string& name);
+
 // Throws FileError if something is mounted on or below one of these top-level entries.
 void check_no_mounts(const OpenFile& root, const Names& names);
 

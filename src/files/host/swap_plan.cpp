@@ -91,6 +91,12 @@ void SwapPlan::add_placeholder(const std::filesystem::path& path) {
   make_placeholder(directory.get(), old.id, path, !item || !(item->is_directory || item->is_link));
 }
 
+void SwapPlan::note_late_writes() {
+  if (old.returned.empty()) return;
+  for (std::size_t i = top; i < tree_.listing.entries[top].end; ++i)
+    if (old.returned.contains(tree_.listing.path(i))) survey.overridden.push_back(i);
+}
+
 void SwapPlan::set_attributes() const {
   if (touched_.empty()) return;
   EntryTree installed = tree_.open_installed();

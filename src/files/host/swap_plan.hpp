@@ -15,6 +15,8 @@ class SwapPlan {
   bool is_needed();
   // Surveys the installed tree again and completes the record. Call it as late as possible.
   void make_placeholders();
+  // After the swap: adds the sent files that have gone back to the host to the survey.
+  void note_late_writes();
   // After the swap: sets the attributes of the sent directories that the moves have touched.
   void set_attributes() const;
 

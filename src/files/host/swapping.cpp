@@ -1,13 +1,15 @@
 // Installs a staged tree by exchanging each replaced top-level entry with the installed one, in one
 // step. The new tree gets hard links to the identical files, and takes over the host's own entries.
+#include <linux/magic.h>
 #include <list>
+#include <sys/vfs.h>
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "files/host/displaced.hpp"
 #include "files/host/swap_plan.hpp"
-#include "files/losses.hpp"
 
 namespace canopy::files {
 namespace {
@@ -49,20 +51,9 @@ void move_beside(const StagedTree& tree, SwapPlan& plan, const OpenFile& root) {
     throw_errno("replace", name);
 }
 
-// A program may already have written to the new tree, so that becomes an old one.
-void undo_swap(SwapPlan& plan, const OpenFile& root) {
-  SwapRecord& record = plan.old.record;
-  if (!root.rename(record.name(), root, plan.old.id,
-                   plan.exists ? RENAME_EXCHANGE : RENAME_NOREPLACE))
-    return plan.old.recover();
-  record.set_stage(SwapRecord::WHOLE);
-  record.clear_discarded();
-  plan.old.store();
-  plan.old.move_late_entries();
-}
-
-// Swaps all names or none.
-void swap_all(const StagedTree& tree, SwapPlans& plans) {
+// Leaves only the swapped names in `plans`. A failure undoes no swap, because the host may already
+// have written to its new tree.
+Problem swap_all(const StagedTree& tree, SwapPlans& plans) {
   const OpenFile root = tree.workspace->open_root();
   auto next = plans.begin();
   const Problem problem = attempt([&] {
@@ -73,11 +64,25 @@ void swap_all(const StagedTree& tree, SwapPlans& plans) {
         throw_errno("replace", name);
     }
   });
-  if (!problem) return;
-  std::for_each(plans.begin(), next,
-                [&](SwapPlan& plan) { attempt([&] { undo_swap(plan, root); }); });
   std::for_each(next, plans.end(), [](SwapPlan& plan) { attempt([&] { plan.old.recover(); }); });
-  throw FileError(problem.text);
+  plans.erase(next, plans.end());
+  return problem;
+}
+
+// OverlayFS cannot move a directory of a lower layer, and says so before it notices that `full`
+// cannot be overwritten.
+void check_not_in_image(const StagedTree& tree, const OpenFile& parent, const std::string& full) {
+  const OpenFile root = tree.workspace->open_root();
+  struct statfs disk {};
+  if (::fstatfs(root.fd(), &disk) != 0 || disk.f_type != OVERLAYFS_SUPER_MAGIC) return;
+  for (const std::size_t top : tree.listing.children(Entry::top)) {
+    const std::string& name = tree.listing.entries[top].name;
+    if (!tree.plans[top].swapped || root.rename(name, parent, full) || errno != EXDEV) continue;
+    throw FileError(fmt::format(
+        "'{}/{}' is part of a container's image, so --replace cannot swap it. Receive into a "
+        "volume, or replace the directory with a copy before the receiver starts",
+        root.path(), name));
+  }
 }
 
 }  // namespace
@@ -88,6 +93,7 @@ void check_swappable(const StagedTree& tree) {
   probe.ensure_directory("1");
   probe.ensure_directory("2");
   const bool can_swap = probe.rename("1", probe, "2", RENAME_EXCHANGE);
+  check_not_in_image(tree, tree.workspace->state(), "probe");
   tree.workspace->state().remove("probe");
   if (!can_swap)
     throw FileError(
@@ -107,18 +113,24 @@ void swap_into_place(StagedTree& tree) {
   for (const SwapPlan& plan : plans) complete_tree(tree, plan.top);
   if (!plans.empty()) tree.finish_directories(true);
   tree.sync_all();  // the slow part, so that the survey is recent at the swap
-  swap_all(tree, plans);
+  const Problem unswapped = swap_all(tree, plans);
   // The files are installed. The next sweep repeats what fails from here on.
   for (const auto step : {&OldTree::carry_over, &OldTree::finish_swap})
     for (SwapPlan& plan : plans)
       if (const Problem problem = attempt([&] { (plan.old.*step)(); }))
         workspace.warn("cannot finish the replacement: " + problem.text);
-  for (const SwapPlan& plan : plans) {
+  for (SwapPlan& plan : plans) {
     plan.set_attributes();
+    plan.note_late_writes();
     tree.note(plan.survey);
-    for (const std::string& path : plan.old.record.conflicts()) add_loss(tree.outcome.losses, path);
   }
   workspace.open_root().sync();
+  for (const SwapPlan& plan : plans)
+    if (const auto& paths = plan.old.record.conflicts(); !paths.empty())
+      throw_stranded({paths.begin(), paths.end()}, plan.old.path());
+  if (unswapped)
+    throw FileError(unswapped.text +
+                    (plans.empty() ? "" : "; only a part of the transfer is installed"));
 }
 
 }  // namespace canopy::files

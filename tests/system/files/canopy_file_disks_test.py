@@ -37,7 +37,7 @@ class Mounts(FileCase):
     def test_so_is_another_file_system(self):
         self.check_updates_through("mount -t tmpfs tmpfs")
 
-    def check_restored_after(self, script):
+    def check_refused_after(self, script):
         first = self.receiver(self.second, "b", "--count", "1")
         self.send(self.make_app())
         self.assert_exits(first)
@@ -45,11 +45,11 @@ class Mounts(FileCase):
         before = snapshot(self.seen_by(receiver) / "b/app")
         self.make("app/added/file")
         self.send(self.make_app(), status=1)
-        self.assertRegex(self.complaint, "cannot install 'app/z.py'.*version has been restored")
+        self.assertRegex(self.complaint, "cannot install 'app/z.py': it (is a mount|belongs to)")
         self.assertTrue(snapshot(self.seen_by(receiver) / "b/app") == before)
 
     def test_a_file_that_cannot_be_replaced_leaves_the_earlier_version(self):
-        self.check_restored_after(lambda: self.isolated("mount --bind b/app/z.py b/app/z.py"))
+        self.check_refused_after(lambda: self.isolated("mount --bind b/app/z.py b/app/z.py"))
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can give files away")
     def test_so_does_the_file_of_another_user_in_a_sticky_directory(self):
@@ -59,7 +59,7 @@ class Mounts(FileCase):
             (self.work / "b/app").chmod(0o1777)
             return ["setpriv", "--bounding-set", "-all"]
 
-        self.check_restored_after(give_away)
+        self.check_refused_after(give_away)
 
 
 class FileSystems(FileCase):
@@ -119,21 +119,36 @@ class FileSystems(FileCase):
         self.send(self.work / "tree", "--replace", status=1)
         self.assertIn("cannot swap directories", self.complaint)
 
+    def test_a_directory_of_a_container_image_is_refused_before_the_download(self):
+        self.write("image/app/file", "old")
+        for name in ("layer", "b"):
+            (self.work / name).mkdir()
+        receiver = self.receiver(self.second, "b", "--allow-replace", before=self.isolated(
+            "mount -t tmpfs tmpfs layer; mkdir layer/upper layer/work; mount -t overlay overlay "
+            "-o lowerdir=image,upperdir=layer/upper,workdir=layer/work,redirect_dir=off b"))
+        self.send(self.make("app/new").parent, "--replace", status=1)
+        self.assertRegex(self.complaint, "app' is part of a container's image.*volume")
+        self.assertEqual(list((self.seen_by(receiver) / "b").rglob("new")), [])
+        for _ in range(2):
+            self.send(self.make("other/new").parent, "--replace")
+
     def test_a_failed_close_fails_the_transfer(self):
         self.receiver(self.second, "b", before=self.with_faults("CLOSE_FAILS=data"))
         self.send(self.make("data"), status=1)
         self.assertIn("cannot close 'data'", self.complaint)
         self.assert_nothing_in("b")
 
-    def test_a_failed_swap_undoes_the_swaps_before_it(self):
+    def test_a_failed_swap_leaves_each_name_whole_and_is_finished_by_sending_again(self):
         self.receiver(self.second, "b", "--allow-replace", before=self.with_faults("SWAP_FAILS=z"))
         self.send(*(self.make(f"{name}/file").parent for name in ("app", "z")))
         self.write("b/app/uploads/own", "kept")
-        before = {name: snapshot(self.work / "b" / name) for name in ("app", "z")}
+        before = snapshot(self.work / "b/z")
         trees = [self.make(f"{name}/file").parent for name in ("app", "new", "z")]
         self.send(*trees, "--replace", "--exclude", "uploads", status=1)
-        self.assertIn("cannot replace 'z'", self.complaint)
-        self.assertTrue({path.name: snapshot(path) for path in self.work.glob("b/[!.]*")} == before)
+        self.assertRegex(self.complaint, "cannot replace 'z'.*only a part")
+        self.assertTrue(snapshot(self.work / "b/z") == before)
+        self.assert_copied(trees[1], "b")
+        self.assertEqual((self.work / "b/app/uploads/own").read_text(), "kept")
         self.send(*trees, "--replace", "--exclude", "uploads")
         self.write("app/uploads/own", "kept")
         for tree in trees:

@@ -72,13 +72,9 @@ void complain_of_losses(const FileTransfer& transfer, const SendFilesOptions& op
       hosts["cannot say what would be lost: " + each.problem].push_back(each);
     if (each.lost_count == 0) continue;
     std::string text =
-        fmt::format("{}: {}",
-                    options.discard_changes ? "discarded what it had added or changed"
-                                            : "lost what was never sent",
-                    fmt::join(each.lost, ", "));
+        fmt::format("discarded what it had added or changed: {}", fmt::join(each.lost, ", "));
     if (each.lost_count > each.lost.size())
       text += fmt::format(" and {} more", each.lost_count - each.lost.size());
-    if (!options.discard_changes) text += " (saved under --into, in .canopy-files-old-*)";
     hosts[text].push_back(each);
   }
   for (const auto& [text, some] : hosts)
