@@ -5,6 +5,8 @@
 
 #include <unistd.h>
 
+#include <canopy/options.hpp>
+
 #include "base/codec/big_endian.hpp"
 #include "io/durable_file.hpp"
 #include "io/log.hpp"
@@ -68,7 +70,11 @@ bool NameFile::read(const std::function<void(std::string_view)>& visit) const {
   std::FILE* file = std::fopen(path().c_str(), "re");
   if (!file && errno == ENOENT) return true;
   const bool is_intact = file && read_chunks(file, visit);
+  const boost::system::error_code error = last_error();
+  const bool is_unreadable = !file || std::ferror(file) != 0;
   if (file) std::fclose(file);
+  // Unlike a torn end, this may pass, so the file must not be replaced.
+  if (is_unreadable) throw StartError(fmt::format("cannot read {}: {}", path(), error.message()));
   if (!is_intact)
     log::warn("cannot read all of {}, whose end is damaged. Other peers will supply the rest",
               path());

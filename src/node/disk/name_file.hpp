@@ -20,6 +20,7 @@ class NameFile {
   explicit NameFile(std::string data_directory) : directory_(std::move(data_directory)) {}
 
   // Visits the intact chunks. Returns false if there is more, so that the file must be replaced.
+  // Throws StartError if the file cannot be read.
   bool read(const std::function<void(std::string_view)>& visit) const;
   // Appended chunks outlast the process at once, and a power failure after sync().
   boost::system::error_code write(const std::vector<std::string>& chunks, bool replaces) const;

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <canopy/options.hpp>
+
 #include "support/scratch_directory.hpp"
 
 namespace canopy::node {
@@ -46,6 +48,15 @@ TEST_F(NameFileTest, KeepsTheChunksBeforeATornEnd) {
     EXPECT_FALSE(read());
     EXPECT_EQ(chunks, Chunks{"one"});
   }
+}
+
+TEST_F(NameFileTest, AFileThatCannotBeReadIsNotTakenForADamagedOne) {
+  const std::string path = directory + "/names.log";
+  std::filesystem::create_symlink(path, path);  // It cannot be opened, even by root.
+  EXPECT_THROW(read(), StartError);
+  std::filesystem::remove(path);
+  std::filesystem::create_directory(path);  // It can be opened, but not read.
+  EXPECT_THROW(read(), StartError);
 }
 
 }  // namespace

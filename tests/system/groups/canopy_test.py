@@ -207,13 +207,14 @@ class CanopyTest(CanopyCase):
         with self.join(self.last, group, "--json", "--count", "1") as joined:
             self.assertEqual(json.loads(joined.first_line)["event"], "joined")
             sent = self.ask(self.first, "publish", group, "x", "--header", "kind=a=b",
-                            "--header", "kind=c")
+                            "--header", "kind=c: d", "--header", "x:type: text/plain; q=1")
             message = joined.events()[0]
             self.assertEqual(message["event"], "message")
             self.assertEqual((message["group"], message["creator"]), (group, "canopy"))
             self.assertEqual(message["id"], sent["id"])
             self.assertEqual(message["headers"], [{"key": "kind", "value": "a=b"},
-                                                  {"key": "kind", "value": "c"}])
+                                                  {"key": "kind", "value": "c: d"},
+                                                  {"key": "x:type", "value": "text/plain; q=1"}])
             self.assertEqual(sent["root"]["name"],
                              self.ask(self.first, "route", "--group", group)["root"]["name"])
 
@@ -490,6 +491,7 @@ class CanopyTest(CanopyCase):
                 (["publish", "g"], "no message"),
                 (["publish", "g", "text", "--lines"], "give -"),
                 (["publish", "g", "x", "--header", "novalue"], "KEY=VALUE"),
+                (["publish", "g", "x", "--header", "Accept:text/*;q=1"], "with a space"),
                 (["publish", "g", "x", "--ack", "all"], "--ack"),
                 (["publish", "g", "x", "--require", "0"], "--require"),
                 (["publish", "g", "x", "--ack", "root", "--require", "2"], "--ack members"),

@@ -135,11 +135,22 @@ void select_token_form(Context& context, const std::vector<std::string>& groups,
 wire::Headers parse_headers(const std::string& command, const std::vector<std::string>& words) {
   wire::Headers headers;
   for (const std::string& word : words) {
-    const std::size_t equals = word.find('=');
-    if (equals == 0 || equals == std::string::npos)
-      throw UsageError(fmt::format("{}: --header '{}' is not KEY=VALUE", command, word));
+    const std::size_t end = std::min(word.find('='), word.find(": "));
+    if (end == 0 || end == std::string::npos)
+      throw UsageError(
+          fmt::format("{}: --header '{}' is not KEY=VALUE or 'KEY: VALUE'", command, word));
+    const std::string key = word.substr(0, end);
+    if (word[end] == ':') {
+      headers.emplace_back(key, trim_blanks(std::string_view(word).substr(end + 1)));
+      continue;
+    }
+    if (key.find(':') != std::string::npos)
+      throw UsageError(fmt::format(
+          "{}: the key of --header '{}' could end at the colon or at the equals sign: write it as "
+          "'KEY: VALUE', with a space",
+          command, word));
     warn_about("--header", pair_warning(word));
-    headers.emplace_back(word.substr(0, equals), word.substr(equals + 1));
+    headers.emplace_back(key, word.substr(end + 1));
   }
   check_headers(command, headers);
   return headers;
