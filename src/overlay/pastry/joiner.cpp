@@ -105,11 +105,12 @@ bool Joiner::on_state_reply(PeerRef from, const wire::StateReply& reply) {
   contacts_failed_ = 0;
   member_ = near_;
   if (unreachable_ == from) unreachable_ = {};
+  note(near_, state_.now() - asked_at_);
   // An answer's time includes the handshake and the contact's backlog. If those made a near contact
   // seem far, the search for a nearer one would add dozens of handshakes to an overloaded ring.
   const Duration path = state_.env.link_status(near_).round_trip;
-  const bool is_near = path != Duration::zero() && path <= state_.config.near_enough;
-  note(near_, is_near ? path : state_.now() - asked_at_);
+  if (path != Duration::zero() && path < state_.config.near_enough)
+    near_distance_us_ = std::min(near_distance_us_, distance_of(path));
   if (seeks_helper()) {
     step_towards_helper(reply.peers);
     return true;

@@ -3,7 +3,6 @@
 #include <fstream>
 #include <future>
 #include <sys/syscall.h>
-#include <thread>
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -174,16 +173,18 @@ TEST(WritingHost, AProgramThatHasOpenedAFileBeforeItsReplacementIsWaitedFor) {
     ASSERT_EQ(deployment.install(false), "");
     deployment.put("file", "two");
     std::ofstream writer(deployment.copy / "file", std::ios::app);
+    std::promise<void> installed;
     std::future<void> write;
     const std::string error = deployment.install(replaces, [&] {
       if (!write.valid() && contents_at(deployment.copy / "file") == "two")
         write = std::async(std::launch::async, [&] {
-          std::this_thread::sleep_for(std::chrono::milliseconds(30));
+          installed.get_future().wait_for(std::chrono::milliseconds(30));
           writer << " and more";
           writer.close();
         });
       return true;
     });
+    installed.set_value();
     EXPECT_EQ(error, "");
     EXPECT_EQ(contents_at(deployment.copy / "file"), "one and more");
   }

@@ -38,8 +38,8 @@ class Confirmations(CutCase):
         self.wait(lambda: not any(each.is_running() for each in running), "the commands to end")
         return [(each.process.returncode, each.output()) for each in running]
 
-    def assert_unconfirmed(self, changes=None):
-        for status, output in self.outcomes(self.a, changes or self.changes):
+    def assert_unconfirmed(self):
+        for status, output in self.outcomes(self.a, self.changes):
             self.assertEqual(status, 1, output)
             self.assertRegex(output, f"unconfirmed.*: {self.lone.name}\\. .*"
                                      f"`canopy ring --forget {self.lone.name}`")
@@ -95,9 +95,10 @@ class Confirmations(CutCase):
             for host in self.a, self.b:
                 host.restart()
             self.wait_for_ring(self.a, self.b)
-            self.assert_unconfirmed(self.changes[:-1])
-            # They may have missed a change on the other side, so they do not even show the list.
-            self.assertIn("out of reach", self.a.cli(*self.changes[-1], status=1))
+            # They may have missed a change on the other side, so they do not even try.
+            for status, output in self.outcomes(self.a, self.changes):
+                self.assertEqual(status, 1, output)
+                self.assertIn("out of reach", output)
         self.lone.kill()
         self.b.cli("ring", "--forget", self.lone.name)
         self.assert_confirmed()

@@ -1,5 +1,6 @@
 """`canopy file` on mounts, FUSE, exFAT and failing disks."""
 
+import itertools
 import os
 import subprocess
 import unittest
@@ -79,7 +80,8 @@ class FileSystems(FileCase):
             (site / "current").unlink(missing_ok=True)
             (site / "current").symlink_to(f"releases/{number}")
             self.send(site)
-        self.assertEqual(self.traced("rename")[-6:-2], ["blob-9", "9", "main", "current"])
+        renamed = [name for name, _ in itertools.groupby(self.traced("rename"))]
+        self.assertEqual(renamed[-6:-2], ["blob-9", "9", "main", "current"])
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can choose any group")
     def test_the_group_and_the_default_acl_are_inherited(self):
