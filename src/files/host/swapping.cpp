@@ -56,7 +56,7 @@ void move_beside(const StagedTree& tree, SwapPlan& plan, const OpenFile& root) {
 Problem swap_all(const StagedTree& tree, SwapPlans& plans) {
   const OpenFile root = tree.workspace->open_root();
   auto next = plans.begin();
-  const Problem problem = attempt([&] {
+  Problem problem = attempt([&] {
     for (SwapPlan& plan : plans) move_beside(tree, plan, root);
     for (; next != plans.end(); ++next) {
       const std::string& name = next->old.record.name();

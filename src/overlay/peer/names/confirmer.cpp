@@ -18,8 +18,14 @@ constexpr unsigned census_attempts = 3;
 
 std::string first_names(const std::set<std::string>& names) {
   constexpr std::size_t named_max = 16;
-  const auto end = std::next(names.begin(), static_cast<long>(std::min(names.size(), named_max)));
-  return fmt::format("{}{}", fmt::join(names.begin(), end, " "), end == names.end() ? "" : " ...");
+  std::string text;
+  std::size_t named = 0;
+  for (const std::string& name : names) {
+    if (named == named_max) return text + " ...";
+    text += named == 0 ? name : ' ' + name;
+    ++named;
+  }
+  return text;
 }
 
 error_code error_of(const calls::Census& census, const Absentees& absentees) {
