@@ -147,11 +147,12 @@ bool check_one_installation(Random& random) {
   const std::string kept = all_contents(names_other_place ? deployment.into : deployment.copy);
   for (const std::string& mark : host.marks)
     EXPECT_NE(kept.find(mark), std::string::npos) << mark << " is gone; the error: " << error;
+  if (!error.empty()) return false;
   for (const char* path : {"a", "b", "lib/c"}) {
     const std::string found = contents_at(deployment.copy / path);
-    EXPECT_TRUE(!error.empty() || found == "two" || found.ends_with('>')) << path << ": " << found;
+    EXPECT_TRUE(found == "two" || found.ends_with('>')) << path << ": " << found;
   }
-  return error.empty();
+  return true;
 }
 
 TEST(WritingHost, EveryWriteStaysInPlaceOrTheErrorSaysWhereItIs) {
