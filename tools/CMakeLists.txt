@@ -39,11 +39,13 @@ else()
 endif()
 
 # With their own copy of fmt and spdlog, the packaged programs also run on later Debian releases.
+# They need their own C++ runtime because Debian's is older than the compiler's.
 add_library(canopy_static OBJECT EXCLUDE_FROM_ALL static/fmt_and_spdlog.cpp)
 target_link_libraries(canopy_static PRIVATE canopy_options spdlog::spdlog)
 foreach(program IN ITEMS canopyd canopy)
-  if(CANOPY_PRIVATE_FMT)
+  if(CANOPY_PRIVATE_RUNTIME)
     target_link_libraries(${program} PRIVATE canopy_static)
+    target_link_options(${program} PRIVATE -static-libstdc++)
   endif()
   target_link_options(${program} PRIVATE LINKER:--as-needed)
 endforeach()
@@ -63,4 +65,5 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 
 # Symbol lookup is a quarter of the command's start-up, and most lookups end in these libraries.
-target_link_options(canopy PRIVATE $<TARGET_FILE:OpenSSL::Crypto> -lstdc++)
+target_link_options(canopy PRIVATE $<TARGET_FILE:OpenSSL::Crypto>
+  $<$<NOT:$<BOOL:${CANOPY_PRIVATE_RUNTIME}>>:-lstdc++>)

@@ -38,6 +38,6 @@ set(CANOPY_ROCKSDB
 # src/base/boost_json.cpp.
 add_library(canopy_boost INTERFACE)
 target_link_libraries(canopy_boost INTERFACE Boost::headers Threads::Threads)
-target_compile_features(canopy_boost INTERFACE cxx_std_20)
+target_compile_features(canopy_boost INTERFACE cxx_std_23)
 # Programs that link Canopy share that copy, so it must keep Asio's deprecated functions.
 target_compile_definitions(canopy_boost INTERFACE BOOST_ASIO_SEPARATE_COMPILATION)

@@ -7,11 +7,11 @@ option(CANOPY_TOOLS "Build the programs by default" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_STYLE_CHECKS "Register the style checks and their tests" ON)
 option(CANOPY_QUICK_BUILD "Optimise only the path of a message" OFF)
-option(CANOPY_PRIVATE_FMT "Compile fmt and spdlog into canopyd and canopy, as packages need" OFF)
-# New warnings of a later compiler than Debian 12's must not stop a user's build.
+option(CANOPY_PRIVATE_RUNTIME "Link fmt, spdlog and the C++ runtime statically, for packages" OFF)
+# New warnings of a later compiler than the tested ones must not stop a user's build.
 set(werror OFF)
 if(PROJECT_IS_TOP_LEVEL AND
-   "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+   "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)\\.")
   set(werror ON)
 endif()
 option(CANOPY_WERROR "Treat warnings as errors" ${werror})
@@ -39,10 +39,11 @@ if(CANOPY_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
 endif()
 
 # A link takes a sixth of the time that it takes by binutils' linker.
-find_program(CANOPY_LLD ld.lld)
+find_program(CANOPY_LLD ld.lld PATHS /usr/lib/llvm-22/bin NO_DEFAULT_PATH)
 mark_as_advanced(CANOPY_LLD)
 if(CANOPY_LLD)
-  add_link_options(-fuse-ld=lld)
+  cmake_path(GET CANOPY_LLD PARENT_PATH linker_folder)
+  add_link_options(-B${linker_folder} -fuse-ld=lld)
 endif()
 
 # canopy_options: language-wide flags. canopy_warnings: only for code written by hand.
@@ -52,7 +53,7 @@ add_library(canopy_warnings INTERFACE)
 target_link_libraries(canopy_warnings INTERFACE canopy_options)
 target_include_directories(canopy_options INTERFACE ${PROJECT_SOURCE_DIR}/src)
 
-target_compile_features(canopy_options INTERFACE cxx_std_20)
+target_compile_features(canopy_options INTERFACE cxx_std_23)
 # The simulator's trace must not depend on the compiler: no contraction of a*b+c.
 target_compile_options(canopy_options INTERFACE -ffp-contract=off)
 # The libraries also go into shared objects. Programs get the same flags, to share precompiled
@@ -74,11 +75,14 @@ target_compile_options(canopy_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Woverloaded-virtual -Wold-style-cast
   -Wcast-qual -Wformat=2 -Wundef -Wextra-semi)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 finds -Wrestrict, -Warray-bounds and -Wstringop-overflow in std::string,
+  # GCC finds -Wrestrict, -Warray-bounds and -Wstringop-overflow in std::string,
   # -Wmaybe-uninitialized in std::variant and std::optional, where nothing is wrong.
   target_compile_options(canopy_warnings INTERFACE
     -Wduplicated-cond -Wduplicated-branches -Wlogical-op -Wno-restrict -Wno-array-bounds
     -Wno-stringop-overflow -Wno-maybe-uninitialized)
+else()
+  # Clang reports what Boost's templates use. GCC still checks the project's own code.
+  target_compile_options(canopy_warnings INTERFACE -Wno-deprecated-declarations)
 endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Warns of types in anonymous namespaces in any file that is included, and here all are.

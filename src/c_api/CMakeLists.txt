@@ -23,6 +23,9 @@ endif()
 # Its threads and its handler for fork() cannot be unloaded.
 target_link_options(canopy_c PRIVATE
   LINKER:--version-script=${exports},-z,nodelete,--as-needed,--gc-sections)
+if(CANOPY_PRIVATE_RUNTIME)
+  target_link_options(canopy_c PRIVATE -static-libstdc++)
+endif()
 if(NOT CANOPY_SANITIZE)
   target_link_options(canopy_c PRIVATE LINKER:--no-undefined)
 endif()

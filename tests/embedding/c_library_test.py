@@ -49,7 +49,7 @@ class CLibrary(EmbeddingCase):
         (self.folder / "prices.c").write_text(*examples("docs/c.md", "c"))
         self.assertEqual((self.build_and_run("prices.c"), self.errors), ("ACME 12.50\n", ""))
         (self.folder / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES C)\n"
+            "cmake_minimum_required(VERSION 4.4)\nproject(app LANGUAGES C)\n"
             "find_package(canopy REQUIRED COMPONENTS c)\nadd_executable(prices prices.c)\n"
             "target_link_libraries(prices PRIVATE canopy::c)\n")
         self.run_program("cmake", "-G", "Ninja", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}")

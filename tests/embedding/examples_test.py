@@ -87,7 +87,7 @@ class Examples(PythonCase):
         self.assertEqual(printed, "web-1 has ['app.py', 'old.py']\nweb-1 has ['app.py']\n")
 
     def test_the_c_worker_as_a_client_and_as_a_peer(self):
-        self.run_program("cc", "-std=c99", "-Wall", "-Wextra", "-pedantic", "-Werror", "-I",
+        self.run_program("cc", "-std=c23", "-Wall", "-Wextra", "-pedantic", "-Werror", "-I",
                          MANUAL / "include", EXAMPLES / "c/worker.c", LIBRARY,
                          f"-Wl,-rpath,{LIBRARY.parent}", "-o", "worker")
         for mode in "client", "peer":

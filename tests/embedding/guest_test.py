@@ -32,7 +32,7 @@ class Guest(EmbeddingCase):
         # A static object's destructor is named just before the call that registers it.
         relocations = self.run_program(
             "bash", "-o", "pipefail", "-c",
-            'llvm-objdump --reloc "$@" | grep -F -B 4 __cxa_atexit | c++filt --no-verbose',
+            'llvm-objdump-22 --reloc "$@" | grep -F -B 4 __cxa_atexit | c++filt --no-verbose',
             "bash", *libraries)
         destructors = re.findall(r"R_\w+ +(.*::~.*)\n(?:[^~\n]*\n){0,3}?.* __cxa_atexit",
                                  relocations)
@@ -69,7 +69,7 @@ class Building(EmbeddingCase):
         self.run_program("cmake", "--install", BIN.parent, "--component", "development",
                          "--prefix", "prefix")
         (self.folder / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n" + text)
+            "cmake_minimum_required(VERSION 4.4)\nproject(app LANGUAGES CXX)\n" + text)
         self.run_program("cmake", "-G", "Ninja", "-B", "build",
                          f"-DCMAKE_PREFIX_PATH={self.folder}/prefix;{SOURCE}/build/deps/boost/usr")
 
@@ -99,7 +99,7 @@ class Building(EmbeddingCase):
         for version, kind in (("107400", "error"), ("108200", "warning"), (own, None),
                               ("108500", "error" if own == "108100" else "warning")):
             (self.folder / "boost/version.hpp").write_text(f"#define BOOST_VERSION {version}\n")
-            for compiler in "g++", "clang++":
+            for compiler in "g++", "clang++-22":
                 self.run_program(compiler, "-fsyntax-only", "-I.", "-I", BIN.parent / "include",
                                  "-include", SOURCE / "include/canopy/detail/boost_check.hpp",
                                  "-x", "c++", "/dev/null", status=int(kind == "error"))

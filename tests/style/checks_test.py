@@ -207,10 +207,8 @@ class StyleTest(CheckTest):
     def test_catches_what_is_forbidden_everywhere(self):
         self.assert_catches_line("std::this_thread::sleep_for(1s);", "sleeps",
                                  "tests/overlay/pastry/node_test.cpp")
-        self.assert_catches_line("if (co_await f()) g();", "co_await", "tools/canopy/main.cpp")
         self.assert_catches_line("using namespace std;", "using namespace std")
         self.assert_catches_line("#include <iostream>", "<iostream>")
-        self.assert_catches_line("#include <format>", "g++ 12")
         self.assert_catches_line("assert(x);", "CANOPY_ASSERT")
         self.assert_catches_line("#if 0", "delete it")
         self.assert_catches_line('spdlog::warn("x");', "io/log.hpp", "src/node/node.cpp")

@@ -5,7 +5,7 @@ import unittest
 from harness.checks import selection
 from harness.paths import SOURCE, temporary_folder
 
-PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(sample NONE)
 include("{SOURCE}/scripts/cmake/CanopyTestFiles.cmake")
 set(CANOPY_STYLE_CHECKS ON)

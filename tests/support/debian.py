@@ -35,7 +35,7 @@ def skip(reason):
 def require_full_run():
     if not FULL:
         skip("needs a full run")
-    if "CANOPY_PRIVATE_FMT:BOOL=ON" not in (BIN.parent / "CMakeCache.txt").read_text():
+    if "CANOPY_PRIVATE_RUNTIME:BOOL=ON" not in (BIN.parent / "CMakeCache.txt").read_text():
         skip("needs the preset package: run scripts/test --full packaging")
     if os.geteuid() != 0:
         skip("needs root")

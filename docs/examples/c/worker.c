@@ -1,6 +1,6 @@
 /* A worker that shares the group "jobs" with others, and publishes each job's size to "results".
  *
- *   cc -std=c99 worker.c $(pkg-config --cflags --libs canopy) -o worker
+ *   cc worker.c $(pkg-config --cflags --libs canopy) -o worker
  *   ./worker server=http://127.0.0.1:7480 server-token-file=app.token
  *
  * The token needs the rights work and publish. */

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(canopy_examples LANGUAGES CXX)
 
 if(NOT TARGET canopy::canopy)

@@ -1,8 +1,5 @@
 // One coroutine answers requests, and another asks. `coroutines URL TOKEN_FILE` is the client of a
 // daemon, and needs the rights work and publish. Without arguments, it is a peer that runs alone.
-//
-// Each co_await is a statement of its own, with named arguments, because GCC 12 miscompiles some
-// temporaries in awaited expressions.
 #include <exception>
 #include <iostream>
 #include <string>

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from harness.checks.sources import CPP_FOLDERS
 
+CLANG_TIDY = "clang-tidy-22"
 DIAGNOSTIC_START = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
 COMPILE_ERROR = "[clang-diagnostic-error]"
 CLASH = re.compile(r"^(\S+): error: (redefinition of '.*?')", re.MULTILINE)
@@ -31,8 +32,9 @@ def compiler_flags(root: Path, build: Path) -> list[str]:
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         words = shlex.split(entry["command"].replace(" -isystem ", " -isystem"))
         flags += [word for word in words if word.startswith(("-D", "-I", "-isystem"))]
-    # Templates that nothing instantiates are not parsed, which leaves out most of the libraries.
-    return ["-std=c++20", "-w", "-ferror-limit=0", "-fdelayed-template-parsing",
+    # As in scripts/cmake/clang.cmake, the standard library is that of the default GCC.
+    libgcc = Path(subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True).strip())
+    return ["-std=c++23", "-w", "-ferror-limit=0", f"--gcc-install-dir={libgcc.resolve().parent}",
             *dict.fromkeys(flags)]
 
 
@@ -80,7 +82,7 @@ def run_clang_tidy(root: Path, flags: list[str], lintable: list[Path],
                         for index, path in enumerate(files))
         unit.flush()
         result = subprocess.run(
-            ["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
+            [CLANG_TIDY, "--quiet", f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
              unit.name, "--", *flags], capture_output=True, text=True, check=False,
             env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1", **os.environ})  # fewer page faults
     diagnostics = DIAGNOSTIC_START.split(result.stdout)

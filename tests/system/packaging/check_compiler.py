@@ -12,7 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(check LANGUAGES CXX)
 add_subdirectory({source} canopy)
 add_executable(example example.cpp)

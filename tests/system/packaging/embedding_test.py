@@ -11,7 +11,7 @@ from harness.paths import SOURCE
 DEADLINE_S = 300
 
 PROJECT = f"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(app LANGUAGES CXX)
 add_subdirectory({SOURCE} canopy EXCLUDE_FROM_ALL)
 add_executable(app main.cpp)

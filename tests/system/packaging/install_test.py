@@ -14,9 +14,9 @@ from harness.full_run import full_only
 from harness.paths import BIN, MANUAL, SOURCE, temporary_folder
 
 packaged_only = unittest.skipUnless(
-    "CANOPY_PRIVATE_FMT:BOOL=ON" in (BIN.parent / "CMakeCache.txt").read_text(),
+    "CANOPY_PRIVATE_RUNTIME:BOOL=ON" in (BIN.parent / "CMakeCache.txt").read_text(),
     "needs the preset package")
-PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n"
+PROJECT = "cmake_minimum_required(VERSION 4.4)\nproject(app LANGUAGES CXX)\n"
 
 
 def run(*command, **options):
