@@ -7,7 +7,7 @@ set(hot
   commands/join/join_delivery commands/join/join_printer commands/join/subscriber_output
   commands/publish/publish commands/publish/publish_report
   daemon/client input/input output/line_tally output/output output/payload_format output/values
-  commands/publish/resumed_import process/stop_signals)
+  process/stop_signals)
 list(TRANSFORM hot REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/tools/canopy/\\1.cpp")
 get_target_property(cold canopy SOURCES)
 list(REMOVE_ITEM cold ${hot})

@@ -110,24 +110,20 @@ int canopy_publish(canopy_node* node, const char* group, const void* data, size_
  * error's text says so. Otherwise the message may still arrive. */
 int canopy_publish_confirmed(canopy_node* node, const char* group, const void* data, size_t size,
                              const char* const* options, int timeout_ms, char** json);
-/* Waits for the acknowledgements of all earlier publishes. It returns the first failure among this
- * thread's since its last flush, and stores their number in the optional `failures`. It includes
- * the failures of threads that have ended or have never flushed, and all unreported ones if this
- * thread has published nothing since its last flush. A client waits only for those publishes.
- * To wait in slices, pass an optional `mark` that is 0 at first. Calls with the same mark do not
- * wait for what other threads have published since the first. */
+/* Waits for the acknowledgements of all earlier publishes, except those of batches. Once one has
+ * failed, every flush returns the first failure, until canopy_take_failures() is called. Their
+ * number goes to the optional `failures`. To wait in slices, pass an optional `mark` that is 0 at
+ * first. Calls with the same mark do not wait for what has been published since the first. */
 int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* failures);
-/* Gives a task or coroutine its own handle of the node. For canopy_flush(), calls through it count
- * as those of one separate thread. canopy_node_free() frees it, and leaves the node open. */
+/* Returns the failures so far like canopy_flush(), but without waiting, and forgets them. */
+int canopy_take_failures(canopy_node* node, uint64_t* failures);
+/* Gives a task its own handle of the node, whose flush also takes its own failures.
+ * canopy_node_free() frees it, and the node then inherits any others. */
 int canopy_publisher_open(canopy_node* node, canopy_node** publisher);
 /* Opens a handle of the node that any thread may publish through. Its flush waits for exactly those
  * messages, and fails if and only if one of them has. No other flush reports them. Free it with
  * canopy_node_free(), after which its failures are only logged. */
 int canopy_batch_open(canopy_node* node, canopy_node** batch);
-/* When a flush reports the failure of a thread that has ended or has never flushed, the next flush
- * of each open publisher handle repeats it. This function returns a handle's repeated failures at
- * once, and its next flush leaves them out. A language binding can then pass them to its tasks. */
-int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures);
 /* If the process exits with 0, it gets this status instead, and skips its remaining exit handlers.
  * This is for a language binding whose last flush fails after the program has chosen its status. */
 int canopy_fail_at_exit(int status);
@@ -193,19 +189,12 @@ int canopy_receive(canopy_subscription* subscription, size_t max_events, int tim
                    canopy_events** events);
 /* Finishes a job of a subscription with the option "confirm". `job` is the `count` of its event,
  * which is 0 for other messages. Unconfirmed jobs go to other members when the subscription ends.
- */
+ * A job is done only after the node's earlier canopy_publish() calls have succeeded. If there is a
+ * failure that has not been taken, the subscription ends with CANOPY_UNCONFIRMED instead. */
 int canopy_confirm(canopy_subscription* subscription, uint64_t job);
 /* Does both in one step, so that no new job takes the place of those that are finished. */
 int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint64_t* jobs,
                                    size_t count);
-/* A client confirms a job only when the results have been acknowledged: the messages that the
- * finishing thread has published since its previous job. If one fails, and that thread's flush has
- * not reported it, the subscription ends with CANOPY_UNCONFIRMED, and its jobs go to other members.
- * Call this before finishing a job to add the messages of a handle of canopy_publisher_open(). */
-int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher);
-/* While `holds` is not 0, the jobs that a client finishes make room for others, but still run again
- * if it crashes or unsubscribes. A peer fails with CANOPY_UNSUPPORTED. */
-int canopy_hold_confirmations(canopy_subscription* subscription, int holds);
 /* Requests without a reply then go to another member. */
 void canopy_events_free(canopy_events* events);
 /* A descriptor for poll() or an event loop. It is readable while canopy_receive() has something to

@@ -16,7 +16,7 @@ namespace canopy {
 
 // The oldest messages are deleted when either limit is exceeded. 0 means no limit.
 struct Retention {
-  std::chrono::milliseconds age = std::chrono::days(7);
+  std::chrono::milliseconds age = {};
   std::uint64_t bytes = 0;
   friend bool operator==(const Retention&, const Retention&) = default;
 };

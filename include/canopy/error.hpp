@@ -71,6 +71,9 @@ enum class ErrorCause {
   bridge_backlog = 21,  // unavailable: the group is not deleted, because a bridge cannot finish
   // timed_out, unavailable: the group's definition, or most of the cluster, cannot be reached.
   out_of_reach = 22,
+  id_reused = 23,         // conflict: the log has another message with this publish id
+  consumer_in_use = 24,   // conflict: another subscription is reading as this consumer
+  too_many_entries = 25,  // limit: an access list holds 64 entries
 };
 
 const boost::system::error_category& error_category() noexcept;

@@ -59,7 +59,8 @@ struct ClientOptions {
   std::string ca_file = {};     // empty selects the system's authorities
   // The client leaves a server that has sent nothing for this long, which is 1 s to 1 h. It then
   // resends its unacknowledged messages, so a short time can repeat them after a mere pause.
-  std::chrono::milliseconds silence_timeout = std::chrono::seconds(45);
+  // 0 selects 8 s with several servers, and 45 s with one.
+  std::chrono::milliseconds silence_timeout = {};
 
   bool is_set() const noexcept { return !control.empty() || !servers.empty(); }
 };
@@ -118,8 +119,9 @@ struct NodeOptions {
   std::size_t mailbox_bytes_max = 64U << 20;      // and the payloads they carry
   // What this node keeps for those who missed it, bytes: of one ordered group, of all
   // ordered groups, and of the latest messages of all groups (of which it may be 0).
-  std::size_t history_bytes_max = 16U << 20;
-  std::size_t history_node_bytes_max = 64U << 20;
+  // With 0, the first two follow `retention_bytes_max`, but are at least 16 MiB.
+  std::size_t history_bytes_max = 0;
+  std::size_t history_node_bytes_max = 0;
   std::size_t last_bytes_max = 32U << 20;
   std::size_t walk_peers_max = 100'000;  // nodes that async_tree or async_ring visits
 
@@ -157,8 +159,9 @@ struct NodeOptions {
   bool seeds_manage_groups = false;
 
   // Memory for the messages that this node has published lately, which subscribers fetch after an
-  // outage (docs/reference/failures.md). With 0, they are told of a loss instead.
-  std::size_t retention_bytes_max = 64U << 20;
+  // outage (docs/reference/failures.md). With 0, they are told of a loss instead. The default is a
+  // sixteenth of the memory that the process may use.
+  std::optional<std::size_t> retention_bytes_max = {};
 
   ClientOptions client = {};
 

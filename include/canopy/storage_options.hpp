@@ -8,7 +8,7 @@
 namespace canopy {
 
 enum class QueueScope : std::uint8_t {
-  automatic,  // ring with PostgreSQL, and local otherwise
+  automatic,  // ring in canopyd or with PostgreSQL, and local otherwise
   local,      // only the gateway that stores a queue serves it
   ring,       // every gateway of the ring serves every queue
 };

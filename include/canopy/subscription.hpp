@@ -46,7 +46,7 @@ class QueueRoom {
 // The queue between the tree and the subscriber. While it is full, publishers wait (see `flow`),
 // and messages already in flight may exceed its bounds by up to 32 MiB. A lagging subscriber, or
 // one with FlowPolicy::drop, loses the oldest messages instead and gets Lost. In an ordered group
-// it first catches up from the node's history (30 seconds, 16 MiB), and gets a Gap for the rest.
+// it first catches up from the node's history (45 seconds), and gets a Gap for the rest.
 // Anycasts are never dropped: they go to another member when there is no room.
 struct JoinOptions {
   std::size_t queue_messages_max = 65'536;
@@ -64,9 +64,8 @@ struct JoinOptions {
   // there was none, within some seconds. Where something is published just then,
   // that may come in its stead.
   bool last = false;
-  // Unset: FlowPolicy::drop if the queue's bounds were lowered or `shared_room` is set, otherwise
-  // the node's default. That always applies to a member of a queue group, which never lags: unless
-  // its policy is FlowPolicy::drop, publishers wait for it.
+  // Unset selects the node's default. A member of a queue group never lags: unless its policy is
+  // FlowPolicy::drop, publishers wait for it.
   std::optional<FlowPolicy> flow = {};
   std::string name = {};  // identifies a slow subscriber in logs and in Node::async_tree
   // Continues after an earlier Subscription::position(). An ordered group replays what its peers
@@ -82,8 +81,11 @@ struct JoinOptions {
   // count. The join fails with bad_name unless it is for a pattern with a wildcard.
   bool token_only = false;
   // Only for durable groups; otherwise the join fails with unsupported. The subscription starts at
-  // the first of these that exists: `resume_after`, the consumer's stored position, `from`, the
-  // next message. A new consumer is stored at that start, and only Node::async_commit moves it.
+  // the first of these that exists: `resume_after`, the consumer's stored position, `from`. Failing
+  // those, a consumer or a replay with `until_end` starts at the earliest message, and any other
+  // subscription at the next. Only Node::async_commit moves a consumer. It has one reader at a
+  // time: a second join waits 6 s and then fails with conflict, unless it has `resume_after`, which
+  // ends the other subscription with that error instead.
   std::optional<ReplayStart> from = {};
   std::string consumer = {};
   // Subscriptions that give the same name here share the messages: each goes to one of them, and

@@ -3,7 +3,7 @@
 x-daemon: &daemon
   image: ${CANOPY_IMAGE:-localhost/canopy}
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 90s
   cap_drop: [ALL]
   # The first daemon to start generates the cluster's secret, in a volume that all of them share.
   entrypoint:

@@ -52,6 +52,7 @@ spec:
         fsGroup: 7400
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: 90
       containers:
         - name: canopyd
           image: localhost/canopy
@@ -80,8 +81,7 @@ spec:
             - --credentials=/etc/canopy/secrets/credentials
             - --gateway-certificate=/etc/canopy/secrets/server.pem
             - --gateway-key=/etc/canopy/secrets/server.key
-            # For replicated queues, replace this with --storage=postgresql://...
-            - --queue-scope=ring
+            # For replicated queues, add --storage=postgresql://...
           env:
             - name: CANOPY_NAME
               valueFrom:

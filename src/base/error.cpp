@@ -77,7 +77,8 @@ std::string storage_text(ErrorCause cause, const std::string& gateway_name) {
   const std::string gateway = gateway_name.empty() ? "gateway" : "gateway '" + gateway_name + "'";
   constexpr const char* if_lost =
       "restore a backup, or start again with an empty group: `canopy delete`, then `canopy create "
-      "--mode durable`";
+      "--mode durable`. If the host is gone for good, first run `canopy ring --forget NAME` and "
+      "`canopy storage rm peer:NAME`";
   if (cause == ErrorCause::disk_full)
     return fmt::format(
         "the disk or database of the durable group's {} is full: free some space, for example "
@@ -132,6 +133,14 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
       return "the group's definition, or the majority that it needs, is out of reach: `canopy "
              "doctor` names any missing peers. If none is missing, the definition is lost or was "
              "never created, and `canopy create` supplies it";
+    case ErrorCause::too_many_entries:
+      return "an access list holds at most 64 entries, for all rights together: let peers share a "
+             "group token";
+    case ErrorCause::id_reused:
+      return "not stored, because the log has another message with this id: use a new id";
+    case ErrorCause::consumer_in_use:
+      return "another subscriber is reading as this consumer: stop it, or use another name. To "
+             "share the work, bridge the group into a queue";
     case ErrorCause::bridge_backlog:
       return "a bridge has not stored the rest of the group's messages: start its gateway, or make "
              "room in its queue. To discard them, use `canopy bridge remove --force`, or `canopy "
@@ -205,7 +214,7 @@ boost::system::error_code make_error_code(errc error) noexcept {
 
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
   constexpr std::size_t categories_max = 1024;
-  if (cause < ErrorCause::none || cause > ErrorCause::out_of_reach) cause = ErrorCause::none;
+  if (cause < ErrorCause::none || cause > ErrorCause::too_many_entries) cause = ErrorCause::none;
   if (cause == ErrorCause::none && !detail.starts_with(whole_text_mark)) return error;
   // The list only grows, because error codes point into it. A race may add a harmless duplicate.
   struct Entry {
@@ -266,6 +275,9 @@ const char* to_string(ErrorCause cause) noexcept {
     case ErrorCause::forked: return "forked";
     case ErrorCause::bridge_backlog: return "bridge_backlog";
     case ErrorCause::out_of_reach: return "out_of_reach";
+    case ErrorCause::too_many_entries: return "too_many_entries";
+    case ErrorCause::id_reused: return "id_reused";
+    case ErrorCause::consumer_in_use: return "consumer_in_use";
     case ErrorCause::not_stored: return "not_stored";
     case ErrorCause::wrong_log: return "wrong_log";
     case ErrorCause::wrong_last_position: return "wrong_last_position";

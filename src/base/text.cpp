@@ -1,6 +1,7 @@
 #include "base/text.hpp"
 
 #include <cstdint>
+#include <cstring>
 
 #include <boost/algorithm/hex.hpp>
 #include <boost/locale/utf.hpp>
@@ -24,6 +25,10 @@ std::size_t utf8_size(std::string_view text) noexcept {
 }
 
 bool is_utf8(std::string_view text) noexcept {
+  for (std::uint64_t word = 0; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
+    std::memcpy(&word, text.data(), sizeof word);
+    if ((word & 0x8080'8080'8080'8080U) != 0) break;  // it is not all ASCII
+  }
   while (!text.empty()) {
     const std::size_t size = utf8_size(text);
     if (size == 0) return false;

@@ -28,8 +28,11 @@ void HeldJobs::add(EventBatch& batch) {
   });
 }
 
-void HeldJobs::confirm(std::uint64_t number) {
+void HeldJobs::require_number(std::uint64_t number) const {
   if (number > last_number_) throw CallError(CANOPY_INVALID, "no job has had this number");
+}
+
+void HeldJobs::confirm(std::uint64_t number) {
   if (jobs_.erase(number) != 0 && feed_ != nullptr) feed_->confirm(number);
 }
 

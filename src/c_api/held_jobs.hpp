@@ -18,6 +18,7 @@ class HeldJobs {
   void require_room() const;
   // Writes each job's number into its event.
   void add(EventBatch& batch);
+  void require_number(std::uint64_t number) const;
   void confirm(std::uint64_t number);
   // Leaves the group, and gives all but the finished jobs to its other members.
   void leave(std::span<const std::uint64_t> finished = {});

@@ -24,8 +24,7 @@ NodeState::NodeState(const NodeOptions& options)
 }
 
 NodeState::~NodeState() {
-  Publisher nobody;
-  if (!closed_) close(Deadline(0), nobody);
+  if (!closed_) close(Deadline(0));
 }
 
 void NodeState::require_open() const {
@@ -42,7 +41,7 @@ void NodeState::attach(const std::shared_ptr<Part>& part, bool is_owned) {
   if (is_owned) owned_parts_.push_back(part);
 }
 
-FailureCount NodeState::close(const Deadline& deadline, Publisher& closer) {
+FailureCount NodeState::close(const Deadline& deadline) {
   if (home.is_parent()) require_open();
   const std::lock_guard closing(closing_);
   require_open();
@@ -52,11 +51,9 @@ FailureCount NodeState::close(const Deadline& deadline, Publisher& closer) {
   std::vector<std::shared_ptr<Part>> parts;
   for (const auto& part : std::exchange(parts_, {}))
     if (auto alive = part.lock()) parts.push_back(std::move(alive));
-  if (const auto results = failures_.take_results(closer))
-    for (const auto& part : parts) part->add_results(*results);
   for (const auto& part : parts) part->interrupt();
-  const std::size_t unacknowledged = window.flush(deadline, nullptr);
-  FailureCount failed = failures_.close(closer);
+  const std::size_t unacknowledged = window.drain(deadline);
+  FailureCount failed = failures_.take_all();
   failed.add({unacknowledged, CANOPY_TIMED_OUT,
               "it was not acknowledged in time, and may still be delivered"});
   for (const auto& part : parts) part->finish(deadline);
@@ -80,13 +77,3 @@ GroupName group_named(const char* text) {
 }
 
 }  // namespace canopy::c_api
-
-const std::shared_ptr<canopy::c_api::Publisher>& canopy_node::publisher() const {
-  using namespace canopy::c_api;
-  if (own_publisher) return own_publisher->publisher;
-  auto& by_node =
-      canopy::per_thread<std::map<std::weak_ptr<NodeState>, PublisherOwner, std::owner_less<>>>();
-  if (const auto found = by_node.find(node); found != by_node.end()) return found->second.publisher;
-  std::erase_if(by_node, [](const auto& entry) { return entry.first.expired(); });
-  return by_node.try_emplace(node, node->failures().new_publisher()).first->second.publisher;
-}

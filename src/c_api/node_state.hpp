@@ -21,8 +21,6 @@ namespace canopy::c_api {
 class Part {
  public:
   virtual ~Part() = default;
-  // Ending it may finish a job, which has these results.
-  virtual void add_results(JobResults& /*results*/) {}
   // Starts to end it, and wakes those who wait for it.
   virtual void interrupt() = 0;
   // Returns when it no longer uses the node.
@@ -53,7 +51,7 @@ class NodeState {
   boost::asio::io_context& context() noexcept { return loop_.context(); }
   PublishFailures& failures() noexcept { return failures_; }
   // Returns the publishes that have failed.
-  FailureCount close(const Deadline& deadline, Publisher& closer);
+  FailureCount close(const Deadline& deadline);
 
   const HomeProcess home;
   const bool is_client;
@@ -67,7 +65,7 @@ class NodeState {
 
  private:
   node::EventLoop loop_{"canopy-calls"};
-  PublishFailures failures_{loop_.context()};
+  PublishFailures failures_;
   std::shared_mutex node_mutex_;
   std::unique_ptr<Node> node_;
   std::atomic<bool> closed_ = false;
@@ -90,9 +88,6 @@ GroupName group_named(const char* text);
 }  // namespace canopy::c_api
 
 struct canopy_node {
-  // The handle's own, or else this thread's.
-  const std::shared_ptr<canopy::c_api::Publisher>& publisher() const;
-
   std::shared_ptr<canopy::c_api::NodeState> node;
-  std::unique_ptr<canopy::c_api::PublisherOwner> own_publisher = {};
+  canopy::c_api::Publisher publisher = {};
 };

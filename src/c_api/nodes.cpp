@@ -230,9 +230,8 @@ int canopy_start_open(const char* const* options, int timeout_ms, canopy_node** 
 int canopy_start_close(canopy_node* node, int timeout_ms, canopy_call** call) {
   using namespace canopy::c_api;
   return guarded_start(call, [&] {
-    const auto close = [state = required(node, "node")->node, closer = node->publisher(),
-                        timeout_ms] {
-      const FailureCount failed = state->close(Deadline(timeout_ms), *closer);
+    const auto close = [state = required(node, "node")->node, timeout_ms] {
+      const FailureCount failed = state->close(Deadline(timeout_ms));
       if (failed.count != 0) throw failed.error();
       return std::string();
     };
@@ -244,8 +243,10 @@ void canopy_node_free(canopy_node* node) { canopy_node_free_checked(0, node); }
 
 void canopy_node_free_checked(int status, canopy_node* node) {
   using namespace canopy::c_api;
-  if (node != nullptr && !node->own_publisher && node->node->is_open() &&
-      canopy_close(node, implicit_close_ms) != CANOPY_OK) {
+  if (node == nullptr || !node->node->is_open()) return free_handle(node);
+  if (node->publisher.kind != Publisher::Kind::node) {
+    node->node->failures().release(node->publisher);
+  } else if (canopy_close(node, implicit_close_ms) != CANOPY_OK) {
     canopy::log::warn("a node was freed without being closed: {}", canopy_error_message());
     if (status != 0) canopy_fail_at_exit(status);
   }

@@ -16,50 +16,50 @@ namespace {
 constexpr std::chrono::seconds results_wait_max{2};
 
 struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
-  Inbox() = default;
+  explicit Inbox(NodeState& node) : state(node) {}
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
   ~Inbox() override {
     if (held) held->leave();
   }
 
-  void add_results(JobResults& results) override {
-    if (feed == nullptr || has_ended || !feed->has_running_job()) return;
-    results.observers.emplace_back([weak = weak_from_this(), hold = feed->hold_confirmations()](
-                                       const std::optional<CallError>& error) {
-      if (const auto self = weak.lock()) self->on_results(hold, error);
-    });
+  // Call it without the lock, before jobs are finished. They count as done only when the node's
+  // earlier publishes, which may be their results, have succeeded. A client makes room for the next
+  // job meanwhile, whereas a peer keeps `job` until then.
+  void await_results(std::uint64_t job = 0) {
+    if (has_ended || (feed != nullptr ? !feed->has_running_job() : !held)) return;
+    const std::uint64_t hold = feed != nullptr ? feed->hold_confirmations() : 0;
+    ++awaited_results;
+    state.window.after_earlier({}, weak_from_this(), [this, hold, job] { on_results(hold, job); });
   }
 
-  // Call it without the lock, before this publisher finishes a job.
-  void take_results_of(const canopy_node& publisher) {
-    if (feed == nullptr || has_ended || !feed->has_running_job()) return;
-    if (const auto results = publisher.node->failures().take_results(*publisher.publisher()))
-      add_results(*results);
-  }
-
-  void on_results(std::uint64_t hold, const std::optional<CallError>& error) {
+  void on_results(std::uint64_t hold, std::uint64_t job) {
+    const FailureCount failed = state.failures().of_plain_publishes();
     const std::lock_guard lock(mutex);
-    if (!error) {
-      feed->release_confirmations(hold);
-    } else if (!has_ended) {
-      failure = std::string(
-                    "the subscription has ended and returned its jobs, because a result "
-                    "could not be published: ") +
-                error->what();
-      leave({});
-    }
+    --awaited_results;
     results_changed.notify_all();
+    if (has_ended) return;
+    if (failed.count != 0) {
+      failure = std::string("the subscription has ended and returned its jobs, because ") +
+                failed.error().what();
+      leave({});
+    } else if (feed != nullptr) {
+      feed->release_confirmations(hold);
+    } else {
+      held->confirm(job);
+    }
   }
 
-  void interrupt() override { finish_and_leave({}); }
+  void interrupt() override {
+    if (!held) await_results();
+    finish_and_leave({});
+  }
 
   void finish_and_leave(std::span<const std::uint64_t> finished) {
     std::unique_lock lock(mutex);
-    results_changed.wait_for(lock, results_wait_max, [this] {
-      return has_ended || feed == nullptr || callers_hold || feed->may_confirm();
-    });
-    leave(finished);
+    const bool has_results = results_changed.wait_for(
+        lock, results_wait_max, [this] { return has_ended || awaited_results == 0; });
+    leave(has_results ? finished : finished.first(0));
   }
 
   // These three need the lock.
@@ -84,13 +84,16 @@ struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
   // The flag is cleared first, so no event can come unnoticed.
   detail::SubscriptionReader::Polled poll(std::size_t max_events) const {
     ready->clear();
-    auto polled = detail::SubscriptionReader::of(subscription).poll(max_events, [flag = ready] {
-      flag->set();
-    });
+    auto& queue = detail::SubscriptionReader::of(subscription);
+    // Taking the end frees the consumer for another reader, so it comes after the last commit.
+    if (!options.consumer.empty() && (options.until || options.until_end))
+      max_events = std::min(max_events, std::max<std::size_t>(queue.queued_events(), 2) - 1);
+    auto polled = queue.poll(max_events, [flag = ready] { flag->set(); });
     if (polled.has_more || polled.is_over || has_ended) ready->set();
     return polled;
   }
 
+  NodeState& state;
   const std::shared_ptr<const ReadyFlag> ready = std::make_shared<ReadyFlag>();
   Subscription subscription;
   GroupName group;
@@ -98,8 +101,8 @@ struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
   std::atomic<bool> has_ended = false;
   std::mutex mutex;  // keeps `held` in step with the queue
   std::optional<HeldJobs> held;
-  client::FeedQueue* feed = nullptr;          // the subscription's queue, on a client
-  std::optional<std::uint64_t> callers_hold;  // of canopy_hold_confirmations()
+  client::FeedQueue* feed = nullptr;  // the subscription's queue, on a client
+  std::atomic<std::size_t> awaited_results = 0;
   std::condition_variable results_changed;
   std::string failure;  // of a result
 };
@@ -134,7 +137,7 @@ int canopy_start_subscribe(canopy_node* node, const char* group, const char* con
     const auto finish = [state, name, chosen, confirms, &result, subject = printable(group)](
                             const boost::system::error_code& error, canopy::Subscription& joined) {
       if (error) throw CallError(error, subject);
-      const auto inbox = std::make_shared<Inbox>();
+      const auto inbox = std::make_shared<Inbox>(*state);
       inbox->group = name;
       inbox->options = chosen;
       inbox->subscription = std::move(joined);
@@ -161,7 +164,7 @@ int canopy_receive(canopy_subscription* subscription, size_t max_events, int tim
     if (max_events == 0) throw CallError(CANOPY_INVALID, "max_events must be at least 1");
     for (const Deadline deadline(timeout_ms);;) {
       state->require_open();
-      if (!inbox->held) inbox->take_results_of({state});
+      if (!inbox->held) inbox->await_results();
       std::unique_lock lock(inbox->mutex);
       inbox->require_results();
       if (inbox->held) inbox->held->require_room();
@@ -190,9 +193,13 @@ int canopy_confirm(canopy_subscription* subscription, uint64_t job) {
   return guarded([&] {
     const auto& [state, inbox] = *required(subscription, "subscription");
     state->require_open();
-    inbox->take_results_of({state});
-    const std::lock_guard lock(inbox->mutex);
-    inbox->held_jobs().confirm(job);
+    std::unique_lock lock(inbox->mutex);
+    inbox->held_jobs().require_number(job);
+    lock.unlock();
+    inbox->await_results(job);
+    lock.lock();
+    HeldJobs& held = inbox->held_jobs();
+    if (inbox->feed != nullptr) held.confirm(job);
   });
 }
 
@@ -205,30 +212,8 @@ int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint
     std::unique_lock lock(inbox->mutex);
     inbox->held_jobs();
     lock.unlock();
-    if (count != 0) inbox->take_results_of({state});
+    if (count != 0) inbox->await_results();
     inbox->finish_and_leave({count == 0 ? jobs : required(jobs, "jobs"), count});
-  });
-}
-
-int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher) {
-  using namespace canopy::c_api;
-  return guarded([&] {
-    required(subscription, "subscription")->node->require_open();
-    subscription->inbox->take_results_of(*required(publisher, "publisher"));
-  });
-}
-
-int canopy_hold_confirmations(canopy_subscription* subscription, int holds) {
-  using namespace canopy::c_api;
-  return guarded([&] {
-    required(subscription, "subscription")->node->require_open();
-    Inbox& inbox = *subscription->inbox;
-    const std::lock_guard lock(inbox.mutex);
-    if (inbox.feed == nullptr) throw CallError(CANOPY_UNSUPPORTED, "only a client can do that");
-    if (holds != 0 && !inbox.callers_hold) inbox.callers_hold = inbox.feed->hold_confirmations();
-    if (holds != 0 || !inbox.callers_hold) return;
-    inbox.feed->release_confirmations(*inbox.callers_hold);
-    inbox.callers_hold.reset();
   });
 }
 
@@ -264,7 +249,6 @@ int canopy_unsubscribe(canopy_subscription* subscription) {
   using namespace canopy::c_api;
   return guarded([&] {
     required(subscription, "subscription")->node->require_open();
-    if (!subscription->inbox->held) subscription->inbox->take_results_of({subscription->node});
     subscription->inbox->interrupt();
   });
 }

@@ -73,20 +73,16 @@ int publish(const canopy_node& handle, const char* name, std::string_view payloa
   GroupName group = group_named(name);
   PublishOptions chosen;
   const PublishVerdict verdict = read_publish_options(options, chosen);
-  std::shared_ptr<Publisher> publisher = handle.publisher();
-  const auto ticket =
-      state.window.enter(checked_size(state, chosen.headers, payload), timeout_ms, *publisher);
+  const auto ticket = state.window.enter(checked_size(state, chosen.headers, payload), timeout_ms,
+                                         handle.publisher);
   if (!ticket)
     return fail(CANOPY_QUEUE_FULL,
                 "too many messages are unacknowledged: a subscriber or a link is slow");
-  publisher->has_published.store(true, std::memory_order_relaxed);
-  auto results = state.is_client ? state.failures().open_results(*publisher) : nullptr;
-  auto done = [&state, ticket = *ticket, publisher = std::move(publisher), verdict,
-               results = std::move(results), name = std::string(name)](
-                  boost::system::error_code error, const PublishResult& result) mutable {
+  auto done = [&state, ticket = *ticket, publisher = handle.publisher, verdict,
+               name = std::string(name)](boost::system::error_code error,
+                                         const PublishResult& result) {
     error = verdict(error, result);
-    if (error) state.failures().add(publisher, CallError(error, name), results.get());
-    results.reset();
+    if (error) state.failures().add(publisher, CallError(error, name));
     state.window.leave(ticket);
   };
   try {

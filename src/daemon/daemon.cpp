@@ -206,8 +206,9 @@ class Daemon {
       reported_address_ = *address;
       return;
     }
-    log::warn("this host's address is now {}: restarting to advertise it", *address);
-    status_after_departure_ = start_again;
+    log::warn("this host's address is now {}: exiting with status {}, to be started again",
+              *address, address_changed);
+    status_after_departure_ = address_changed;
     drain();
   }
 
@@ -224,7 +225,7 @@ class Daemon {
       if (signal == SIGUSR1 ||
           (stopping_ && (signal == SIGUSR2 || std::exchange(lame_duck_, false))))
         return wait_for_signal();
-      if (stopping_ && status_after_departure_ != start_again) {
+      if (stopping_ && status_after_departure_ != address_changed) {
         log::warn("received {} again: stopping immediately", ::strsignal(signal));
         at_once_ = true;
         return finish(1);
@@ -296,8 +297,6 @@ class Daemon {
     stopping_ = true;
     reloader_.stop();
     signals_.cancel();
-    // Nobody waits for signals any more, and a restart must not swallow a request to stop.
-    if (status == start_again) signals_.remove(SIGTERM);
     announcement_timer_.cancel();
     recall_timer_.cancel();
     counter_timer_.cancel();

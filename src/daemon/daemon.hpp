@@ -6,15 +6,15 @@
 
 namespace canopy::node {
 
-// Not an exit status: the host has another address, and the daemon has departed. Other peers know a
-// peer by a descriptor that never changes, so the program must start again to advertise it.
-inline constexpr int start_again = -1;
+// The exit status after the host's address has changed. Other peers know a peer by a descriptor
+// that never changes, so the service manager must start the daemon again. It is EX_TEMPFAIL.
+inline constexpr int address_changed = 75;
 
 // Runs until SIGTERM, SIGINT or a Shutdown over the control socket: departs
 // cleanly then, and at once upon a second signal. Prints the daemon's addresses
 // to standard output as soon as it listens, problems that end it in one line to
 // standard error, and the log there as well, by a thread of its own so that
-// nobody waits for it. The exit status: 0, or 1 for failure; or start_again.
+// nobody waits for it. The exit status: 0, or 1 for failure; or address_changed.
 // If nobody reads the log for 3 s at the end, it exits the process with that status.
 // Takes over signals, standard output and spdlog's default logger.
 int run_daemon(const DaemonSettings& settings, const Modules& modules, ConfigWatch& config);

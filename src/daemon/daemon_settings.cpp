@@ -279,22 +279,24 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .bytes()
       .range(0, std::uint64_t{1} << 40);
   table
-      .add("limit.history", scribe.history_bytes_max,
-           "memory per ordered group for retransmitting the last 45 s of messages")
+      .add("limit.history", settings.history_max,
+           "memory for the last 45 s of one ordered group; 0 follows --limit-kept-messages")
       .bytes()
-      .range(std::size_t{64} << 10, std::size_t{1} << 40);
+      .range(0, std::size_t{1} << 40);
   table
-      .add("limit.histories", scribe.history_node_bytes_max,
-           "memory for the histories of all ordered groups")
+      .add("limit.histories", settings.histories_max,
+           "memory for the histories of all ordered groups; 0 follows --limit-kept-messages")
       .bytes()
-      .range(std::size_t{64} << 10, std::size_t{1} << 40);
-  table.check([&scribe]() -> std::optional<std::string> {
-    if (scribe.history_node_bytes_max >= scribe.history_bytes_max) return std::nullopt;
+      .range(0, std::size_t{1} << 40);
+  table.check([&settings]() -> std::optional<std::string> {
+    if (settings.histories_max == 0 || settings.histories_max >= settings.history_max)
+      return std::nullopt;
     return "limit.histories must not be less than limit.history: raise the one or lower the other";
   });
   table
-      .add("limit.kept-messages", scribe.retention_bytes_max,
-           "memory for published messages, which subscribers fetch after an outage; 0 keeps none")
+      .add("limit.kept-messages", settings.kept_messages_max,
+           "memory for the messages that subscribers fetch after an outage; 0 keeps none; by "
+           "default a sixteenth of the memory that the daemon may use")
       .bytes()
       .range(0, std::size_t{1} << 40);
   table
@@ -445,10 +447,10 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.child_entries_max = overlay.scribe.child_entries_max;
   options.publish_messages_per_second = overlay.scribe.publish_messages_max;
   options.publish_bytes_per_second = overlay.scribe.publish_bytes_max;
-  options.history_bytes_max = overlay.scribe.history_bytes_max;
-  options.history_node_bytes_max = overlay.scribe.history_node_bytes_max;
+  options.history_bytes_max = settings.history_max;
+  options.history_node_bytes_max = settings.histories_max;
   options.last_bytes_max = overlay.scribe.last_bytes_max;
-  options.retention_bytes_max = overlay.scribe.retention_bytes_max;
+  options.retention_bytes_max = settings.kept_messages_max;
   options.flow = overlay.scribe.flow;
   options.relay = overlay.scribe.relay;
   options.sole_publisher_routes = overlay.scribe.borrows;

@@ -42,6 +42,10 @@ struct DaemonSettings {
   LogLevel log_level = LogLevel::info;
   unsigned digit_bits = 4;
   unsigned leaf_set_size = 16;
+  // As in NodeOptions.
+  std::optional<std::size_t> kept_messages_max;
+  std::size_t history_max = 0;
+  std::size_t histories_max = 0;
   scribe::OverlayConfig overlay{pastry::Config::lan(), scribe::Config::lan()};
   std::size_t payload_max = std::size_t{1} << 20;
   std::size_t mailbox_max = std::size_t{64} << 20;

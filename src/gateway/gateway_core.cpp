@@ -148,8 +148,7 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local,
   if (queues_->is_clustered())
     extensions[ClusterBridges::extension] = cluster_bridges_->make_extension(local);
   else
-    extensions[routing::storage_extension] = node::make_local_storage(
-        local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
+    extensions[routing::storage_extension] = node::make_local_storage(local, node_->self().name);
   if (node_->is_client()) return extensions;
   extensions[node::DurableStorage::extension] = node::DurableStorage::make_extension(
       *node_, *queues_, local,
@@ -217,7 +216,10 @@ void GatewayCore::start_cluster(const std::shared_ptr<PublishPause>& pause) {
   for (const std::string& problem : {node::problem_with_declared_queues(options_, true),
                                      node::problem_with_declared_topics(options_, true)})
     if (!problem.empty()) throw StartError(problem);
-  cluster_bridges_ = make_cluster_bridges();
+  const std::string& cluster = node_->identity().cluster;
+  cluster_bridges_ = std::make_shared<ClusterBridges>(
+      NodeRef(node_, executor_), executor_, *queues_, default_place(), cluster, backlog_mark_);
+  cluster_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
   cluster_bridges_->share(pause);
   routing::ClusterHooks hooks = cluster_hooks();
   hooks.found_database = [this] {
@@ -233,16 +235,9 @@ void GatewayCore::start_cluster(const std::shared_ptr<PublishPause>& pause) {
       routing::make_call([held = pause](const queue::Outcome&) mutable { held.reset(); }));
 }
 
-std::shared_ptr<ClusterBridges> GatewayCore::make_cluster_bridges() {
-  const std::string& cluster = node_->identity().cluster;
-  auto bridges = std::make_shared<ClusterBridges>(NodeRef(node_, executor_), executor_, *queues_,
-                                                  default_place(), cluster, backlog_mark_);
-  bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
-  return bridges;
-}
-
-routing::ClusterHooks GatewayCore::cluster_hooks() const {
+routing::ClusterHooks GatewayCore::cluster_hooks() {
   routing::ClusterHooks hooks;
+  hooks.attach = std::bind_front(&GatewayCore::attach_storage, this);
   hooks.declare = [](gateway::Service& /*service*/) {};
   hooks.tick = [bridges = cluster_bridges_] { bridges->reconcile(); };
   hooks.migrated = [bridges = cluster_bridges_, &router = *queues_](const queue::QueueName& name) {
@@ -257,35 +252,21 @@ routing::ClusterHooks GatewayCore::cluster_hooks() const {
 }
 
 // Everything that can fail comes first, so that a failure leaves the gateway as it was.
-void GatewayCore::attach_storage(const node::AttachRequest& request) {
+void GatewayCore::attach_storage(const routing::AttachRequest& request) {
   const std::lock_guard attaching(attach_mutex_);
   if (stopping_) throw StartError("The gateway is shutting down.");
-  if (node_->is_client()) throw routing::CommandFailed(sharing_needs_peer);
-  if (queues_->is_clustered()) throw routing::CommandFailed("A database is already attached.");
+  if (queues_->definition_copies()) throw routing::CommandFailed("A database is already attached.");
   if (node_->data_directory().empty())
     throw routing::CommandFailed(
         "This gateway has no data directory in which to remember the database. Restart it with "
         "--storage URL.");
-  if (options_.storage.scope == QueueScope::local)
-    throw routing::CommandFailed(
-        "This gateway was started with --queue-scope local, which excludes PostgreSQL.");
   GatewayOptions options = options_;
   options.storage.url = request.url;
   options.storage.allow_unreplicated |= request.allow_unreplicated;
   if (request.partitions != 0) options.storage.partitions = request.partitions;
-  const auto bridges = make_cluster_bridges();
   auto cluster = std::make_unique<routing::Cluster>(
       node_, executor_, options, node::to_limits(options), routing::IfAway::fail);
   node::save_attached_storage(node_->data_directory(), options.storage);
-
-  node::Partition& embedded = *queues_->embedded();
-  {
-    const std::lock_guard lock(bridges_mutex_);
-    if (stopping_) bridges->stop({});
-    embedded.add_extension(ClusterBridges::extension,
-                           bridges->make_extension(embedded, local_bridges_));
-    cluster_bridges_ = bridges;
-  }
   queues_->attach(std::move(cluster), cluster_hooks());
   durable_groups_->announce();
   // A listing returns once all partitions have owners, or after the usual wait for them.
@@ -294,7 +275,6 @@ void GatewayCore::attach_storage(const node::AttachRequest& request) {
 }
 
 std::shared_ptr<BridgeSet> GatewayCore::bridges() const {
-  const std::lock_guard lock(bridges_mutex_);
   if (cluster_bridges_) return cluster_bridges_;
   return local_bridges_;
 }
@@ -312,6 +292,7 @@ std::string GatewayCore::backup_omission() const {
   if (options_.storage.is_postgres() || queues_->definition_copies() != nullptr)
     return "The copy does not contain the queues, topics, bridges and durable groups that are "
            "stored in PostgreSQL. Back up the database of each pool with PostgreSQL's tools.";
+  if (queues_->facts().pools.size() <= 1) return {};
   return "The copy does not contain the queues and topics that other gateways store. Back up each "
          "gateway.";
 }

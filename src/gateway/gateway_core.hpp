@@ -73,9 +73,8 @@ class GatewayCore {
   void start_local_queues();
   void start_local_bridges(const std::shared_ptr<PublishPause>& pause);
   void start_cluster(const std::shared_ptr<PublishPause>& pause);
-  std::shared_ptr<ClusterBridges> make_cluster_bridges();
-  routing::ClusterHooks cluster_hooks() const;
-  void attach_storage(const node::AttachRequest& request);
+  routing::ClusterHooks cluster_hooks();
+  void attach_storage(const routing::AttachRequest& request);
   bool settle_publishes(std::chrono::steady_clock::time_point deadline);
   void stop_bridges();
   void start_health();
@@ -90,9 +89,7 @@ class GatewayCore {
   std::future<void> publishes_settled_;
   std::mutex attach_mutex_;                    // held while a database is being attached
   std::shared_ptr<BacklogMark> backlog_mark_;  // null if nothing is stored
-  // The bridges stop first, but must outlive the partitions. After a database has been attached
-  // both exist, and the local ones are part of the cluster's.
-  mutable std::mutex bridges_mutex_;
+  // One of the two exists. The bridges stop first, but must outlive the partitions.
   std::shared_ptr<Bridges> local_bridges_;
   std::shared_ptr<ClusterBridges> cluster_bridges_;
   node::MakeExtensions make_topics_;

@@ -1,7 +1,6 @@
 #include "gateway/gateway_options.hpp"
 
 #include <algorithm>
-#include <thread>
 
 #include <fmt/format.h>
 
@@ -10,6 +9,7 @@
 #include "base/options/option_value.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/gateway_settings.hpp"
+#include "io/resources.hpp"
 #include "node/bootstrap/advertise.hpp"
 
 namespace canopy::node {
@@ -27,7 +27,7 @@ gateway::HttpOptions to_http_options(const GatewayOptions& options) {
   gateway::HttpOptions http;
   http.listen = parse_endpoint(options.listen).value();
   // The storage loop and its writer need cores, too.
-  const unsigned usual = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 4U);
+  const unsigned usual = std::clamp(static_cast<unsigned>(net::usable_cores()) / 2, 1U, 4U);
   http.threads = options.threads == 0 ? usual : options.threads;
   http.limits.body_bytes_max = options.request_bytes_max;
   http.connections_max = options.connections_max;

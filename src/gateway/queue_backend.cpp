@@ -1,11 +1,11 @@
 #include "gateway/queue_backend.hpp"
 
-#include <thread>
-
+#include "gateway/durable/layout.hpp"
 #include "gateway/gateway_options.hpp"
 #include "gateway/storage_settings.hpp"
 #include "io/entropy.hpp"
 #include "node/node_core.hpp"
+#include "storage/dispatch/request.hpp"
 #include "storage/partition/blocking_call.hpp"
 #include "storage/queue/format/partition_ops.hpp"
 
@@ -63,18 +63,20 @@ void add_totals(QueueService::Counters& sum, const QueueService::Counters& more)
 QueueBackend::QueueBackend(const std::shared_ptr<detail::NodeCore>& node,
                            const boost::asio::any_io_executor& executor,
                            const GatewayOptions& options)
-    : options_(service_options(*node, options)) {
+    : options_(service_options(*node, options)),
+      creates_on_first_use_(options.create_on_first_use) {
   const queue::MachineConfig& machine = options_.host.machine;
-  if (machine.clustered)
-    cluster_ = std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
-                                                  routing::IfAway::wait);
-  router_ = cluster_.get();
+  if (machine.clustered) {
+    clusters_.push_back(std::make_unique<routing::Cluster>(node, executor, options, machine.limits,
+                                                           routing::IfAway::wait));
+    cluster_ = clusters_.back().get();
+  }
   if (!options.storage.is_postgres() || !options_.directory.empty())
     embedded_ = std::make_unique<Partition>(with_fresh_secrets(options_));
 }
 
 void QueueBackend::stop() {
-  if (cluster_) cluster_->stop();
+  for (const auto& cluster : clusters_) cluster->stop();
 }
 
 void QueueBackend::start(MakePoolExtensions make_extensions, routing::ClusterHooks hooks) {
@@ -85,15 +87,14 @@ void QueueBackend::start(MakePoolExtensions make_extensions, routing::ClusterHoo
 }
 
 void QueueBackend::attach(std::unique_ptr<routing::Cluster> cluster, routing::ClusterHooks hooks) {
-  options_.host.machine.clustered = options_.host.machine.sharding = true;
-  options_.host.create_on_first_use = false;
-  cluster_ = std::move(cluster);
-  router_ = cluster_.get();
-  while (direct_calls_ != 0) std::this_thread::yield();
-  // This logged operation changes nothing. Once it is applied, so are all direct calls, and the
-  // catalogue cannot miss a queue that one of them created.
-  call_and_wait(*embedded_, {}, queue::op::call({}, queue::op::Seal{false}));
+  options_.host.machine.sharding = true;
+  routing::Cluster* former = cluster_.exchange(cluster.get());
+  clusters_.push_back(std::move(cluster));
   embedded_->queues().join_cluster();
+  former->retire();
+  // This logged operation changes nothing. Once it is applied, so are the former cluster's calls,
+  // and the catalogue cannot miss a queue that one of them created.
+  call_and_wait(*embedded_, {}, queue::op::call({}, queue::op::Seal{false}));
   start_cluster(std::move(hooks));
 }
 
@@ -101,38 +102,51 @@ void QueueBackend::start_cluster(routing::ClusterHooks hooks) {
   hooks.embedded = embedded_.get();
   hooks.embedded_version = [this] { return embedded_->queues().counters().machine.name_changes; };
   hooks.open_partition = std::bind_front(&QueueBackend::open_partition, this);
-  cluster_->start(std::move(hooks));
+  cluster_.load()->start(std::move(hooks));
 }
 
-// The router is checked twice, so that only calls that race with attach() make it wait.
-template <class Use>
-void QueueBackend::route(const Use& use) {
-  if (gateway::Service* router = router_) return use(*router);
-  ++direct_calls_;
-  gateway::Service* router = router_;
-  use(router != nullptr ? *router : *embedded_);
-  --direct_calls_;
+gateway::Service& QueueBackend::next() const {
+  if (routing::Cluster* cluster = cluster_) return *cluster;
+  return *embedded_;
+}
+
+// The router's thread would cost a lone gateway a fifth of its throughput.
+bool QueueBackend::needs_no_routing(const queue::Action& action) const {
+  using namespace queue;
+  const routing::Cluster* cluster = cluster_;
+  if (cluster == nullptr || !cluster->has_only_own_store()) return false;
+  if (const auto* call = get_if<ExtensionCall>(&action))
+    return call->queue.region == durable::region && !call->creates &&
+           call->extension != routing::storage_extension;
+  return !creates_on_first_use_ && routing::holds_any<SendMessage, SendMessageBatch, ReceiveMessage,
+                                                      DeleteMessage, DeleteMessageBatch>(action);
 }
 
 void QueueBackend::call(queue::Caller caller, queue::Action action,
                         std::shared_ptr<gateway::Call> call) {
-  route([&](Service& next) { next.call(std::move(caller), std::move(action), std::move(call)); });
+  Service& service = needs_no_routing(action) ? *embedded_ : next();
+  service.call(std::move(caller), std::move(action), std::move(call));
 }
 
 void QueueBackend::call_all(std::vector<gateway::Ask>& asks) {
-  route([&](Service& next) { next.call_all(asks); });
+  const bool is_direct = std::ranges::all_of(
+      asks, [this](const gateway::Ask& ask) { return needs_no_routing(ask.action); });
+  (is_direct ? *embedded_ : next()).call_all(asks);
 }
 
 void QueueBackend::cancelled(const std::shared_ptr<gateway::Call>& call) {
-  route([&](Service& next) { next.cancelled(call); });
+  next().cancelled(call);
+  if (embedded_ && is_clustered()) embedded_->cancelled(call);  // it may not have been routed
 }
 
 void QueueBackend::give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) {
-  route([&](Service& next) { next.give_back(std::move(queue), std::move(receipt_handles)); });
+  next().give_back(std::move(queue), std::move(receipt_handles));
 }
 
+// The cluster learns of the embedded store's problem only at its next review.
 std::string QueueBackend::problem() const {
-  return is_clustered() ? cluster_->problem() : embedded_->problem();
+  const std::string own = embedded_ ? embedded_->problem() : "";
+  return own.empty() ? next().problem() : own;
 }
 
 std::shared_ptr<Partition> QueueBackend::open_partition(const std::string& pool,
@@ -161,8 +175,8 @@ std::shared_ptr<Partition> QueueBackend::open_partition(const std::string& pool,
 }
 
 GatewayFacts QueueBackend::facts() const {
-  GatewayFacts facts =
-      is_clustered() ? cluster_->facts() : GatewayFacts{.problem = embedded_->problem()};
+  GatewayFacts facts = is_clustered() ? cluster_.load()->facts() : GatewayFacts();
+  facts.problem = problem();
   if (embedded_) facts.clock_lag = embedded_->clock()->lag();
   const std::lock_guard lock(mutex_);
   for (const Partition* partition : owned_) {

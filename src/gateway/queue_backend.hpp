@@ -29,7 +29,7 @@ class QueueBackend final : public gateway::Service {
   // this returns.
   void start(MakePoolExtensions make_extensions, routing::ClusterHooks hooks);
 
-  // Turns a backend with local queues into one of a cluster, while calls go on. They wait until
+  // Replaces the cluster without a database by one that has it, while calls go on. They wait until
   // the embedded queues are in the catalogue. `cluster` must not have been started.
   void attach(std::unique_ptr<routing::Cluster> cluster, routing::ClusterHooks hooks);
 
@@ -43,13 +43,13 @@ class QueueBackend final : public gateway::Service {
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
 
-  bool is_clustered() const { return router_ != nullptr; }
+  bool is_clustered() const { return cluster_ != nullptr; }
   // Null on a gateway that has PostgreSQL and no data directory.
   Partition* embedded() const { return embedded_.get(); }
-  bool awaits_database() const { return is_clustered() && cluster_->awaits_database(); }
+  bool awaits_database() const { return is_clustered() && cluster_.load()->awaits_database(); }
   // Null without PostgreSQL, and while the gateway waits for it.
   routing::DefinitionCopies* definition_copies() const {
-    return is_clustered() ? cluster_->definition_copies() : nullptr;
+    return is_clustered() ? cluster_.load()->definition_copies() : nullptr;
   }
 
   GatewayFacts facts() const;
@@ -57,25 +57,25 @@ class QueueBackend final : public gateway::Service {
   // Summed over the partitions that this gateway has served.
   QueueService::Counters queue_counters() const;
   std::vector<Counter> storage_counters() const {
-    return is_clustered() ? cluster_->counters() : std::vector<Counter>();
+    return is_clustered() ? cluster_.load()->counters() : std::vector<Counter>();
   }
 
  private:
-  template <class Use>
-  void route(const Use& use);
+  gateway::Service& next() const;
+  bool needs_no_routing(const queue::Action& action) const;
   void start_cluster(routing::ClusterHooks hooks);
   std::shared_ptr<Partition> open_partition(const std::string& pool, std::uint64_t epoch,
                                             routing::OpenStore open, routing::RoomProblem room,
                                             std::function<bool()> has_lease);
 
   QueueServiceOptions options_;
+  const bool creates_on_first_use_;
   MakePoolExtensions make_extensions_;
   mutable std::mutex mutex_;
   std::set<Partition*> owned_;
   QueueService::Counters closed_;
-  std::unique_ptr<routing::Cluster> cluster_;
-  std::atomic<gateway::Service*> router_ = nullptr;  // publishes cluster_ to other threads
-  std::atomic<unsigned> direct_calls_ = 0;           // being handed to the embedded partition
+  std::vector<std::unique_ptr<routing::Cluster>> clusters_;  // a retired one, and the current one
+  std::atomic<routing::Cluster*> cluster_ = nullptr;
   std::unique_ptr<Partition> embedded_;
 };
 

@@ -34,7 +34,7 @@ void declare_storage(OptionTable& table, StorageOptions& storage) {
             "own no partitions, and forward all calls to other gateways");
   table
       .add("queue-scope", storage.scope,
-           "which gateways serve a queue; auto is ring with PostgreSQL, and local otherwise")
+           "which gateways serve a queue; auto is ring in a daemon, and local in an application")
       .choice("auto", QueueScope::automatic)
       .choice("local", QueueScope::local)
       .choice("ring", QueueScope::ring);
@@ -59,8 +59,8 @@ std::string problem_with_host(const GatewayOptions& options, const NodeOptions& 
            "in memory";
   // Gateways with a database prove themselves by its secret.
   if (checks_keys && !options.storage.is_postgres() && is_clustered(options) && node.allow_any_peer)
-    return "with --allow-any-peer, anyone could use the queues that --queue-scope ring shares, "
-           "without an access key: give the peers a --secret-file instead";
+    return "with --allow-any-peer, anyone could use the queues that gateways share, without an "
+           "access key: give the peers a --secret-file instead, or use --queue-scope local";
   return {};
 }
 

@@ -1,12 +1,9 @@
 #include "io/thread.hpp"
 
-#include <algorithm>
 #include <cstdint>
-#include <fstream>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
-#include <sched.h>
 #include <unistd.h>
 
 namespace canopy::net {
@@ -37,24 +34,7 @@ void begin_thread(const char* name, std::uint64_t slice_ns) noexcept {
   ::syscall(SYS_sched_setattr, 0, &attributes, 0);
 }
 
-std::size_t count_usable_cores() {
-  cpu_set_t allowed;
-  // The call fails on a machine with more cores than the set holds.
-  const bool is_known = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0;
-  auto cores = static_cast<std::size_t>(is_known ? CPU_COUNT(&allowed) : CPU_SETSIZE);
-  std::size_t quota = 0;
-  std::size_t period = 0;
-  std::ifstream limit("/sys/fs/cgroup/cpu.max");  // starts with "max" if there is no quota
-  if (limit >> quota >> period && period != 0) cores = std::min(cores, quota / period);
-  return std::max<std::size_t>(cores, 1);
-}
-
 }  // namespace
-
-std::size_t usable_cores() {
-  static const std::size_t cores = count_usable_cores();
-  return cores;
-}
 
 void begin_serving_thread(const char* name) noexcept { begin_thread(name, short_slice_ns); }
 void begin_forwarding_thread(const char* name) noexcept { begin_thread(name, long_slice_ns); }

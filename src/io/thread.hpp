@@ -18,8 +18,4 @@ void begin_serving_thread(const char* name) noexcept;
 // links before it is preempted. See the latency row in docs/reference/benchmarks.md.
 void begin_forwarding_thread(const char* name) noexcept;
 
-// The cores that this process may use, by its affinity and its container's quota, as they were at
-// the first call. At least 1.
-std::size_t usable_cores();
-
 }  // namespace canopy::net

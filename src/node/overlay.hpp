@@ -119,6 +119,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   }
   // Tells the peers that link from now on that only this node knows of its stored queues.
   void announce_private_store();
+  bool has_always_been_alone() const override { return bootstrap_.has_always_been_alone(); }
   // Ends the node with this error, as a failed start does.
   void give_up(boost::system::error_code error, const std::string& text) override;
 
@@ -166,7 +167,6 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
                                                         const JoinOptions& options) override {
     return std::make_shared<SharedQueue>(executor_, std::move(group), options);
   }
-  bool has_always_been_alone() const override { return bootstrap_.has_always_been_alone(); }
   scribe::RingStanding ring_standing() override { return bootstrap_.standing(); }
   void activated() override;
   void gateway_data(PeerRef from, const Buffer& data) override {

@@ -7,11 +7,15 @@
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "base/uuid.hpp"
+#include "io/resources.hpp"
 #include "node/convert/access_text.hpp"
 #include "node/peer_tls.hpp"
 
 namespace canopy::node {
 namespace {
+
+// Published messages, ordered histories and routes can each take this share of the memory.
+constexpr std::size_t retention_share = 16;
 
 template <class Target, class Value>
 void set(Target& target, const std::optional<Value>& value) {
@@ -65,10 +69,17 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   config.scribe.child_entries_max = options.child_entries_max;
   config.scribe.publish_messages_max = options.publish_messages_per_second;
   config.scribe.publish_bytes_max = options.publish_bytes_per_second;
-  config.scribe.history_bytes_max = options.history_bytes_max;
-  config.scribe.history_node_bytes_max = options.history_node_bytes_max;
+  config.scribe.retention_bytes_max =
+      options.retention_bytes_max.value_or(net::usable_memory() / retention_share);
+  // A history must hold at least what is in flight.
+  const std::size_t history =
+      std::max(config.scribe.retention_bytes_max, scribe::Config().history_bytes_max);
+  config.scribe.history_bytes_max =
+      options.history_bytes_max != 0 ? options.history_bytes_max : history;
+  config.scribe.history_node_bytes_max = options.history_node_bytes_max != 0
+                                             ? options.history_node_bytes_max
+                                             : std::max(history, options.history_bytes_max);
   config.scribe.last_bytes_max = options.last_bytes_max;
-  config.scribe.retention_bytes_max = options.retention_bytes_max;
   // The rest of the time is for the goodbye.
   config.scribe.departure_time_max = options.departure_time_max - options.departure_time_max / 10;
   config.scribe.flow = options.flow;

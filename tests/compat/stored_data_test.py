@@ -200,8 +200,9 @@ class SubjectAndEpochCases(TopicAndDurableCases):
 
     def test_subjects_publish_ids_and_filtered_bridges_continue(self):
         self.wait_for_bridges()
-        for position, publish_id in ((1, "us-flushed"), (6, "eu-logged")):
-            receipt = self.client.json("publish", "sales.eu", "again", "--id", publish_id)
+        for position, region, phase in ((1, "us", "flushed"), (6, "eu", "logged")):
+            receipt = self.client.json("publish", f"sales.{region}", f"{region} {phase}",
+                                       "--id", f"{region}-{phase}")
             self.assertEqual((receipt["position"], receipt["duplicate"]), (position, True))
         for phase in ("flushed", "logged"):
             self.client.run("publish", "sales", "--lines", "--id", phase,

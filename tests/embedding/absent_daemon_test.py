@@ -160,7 +160,7 @@ class SilentServers(PythonCase):
         first.signal(signal.SIGSTOP)
         node.publish_confirmed("g", allow_empty=True, timeout=WAIT)
         self.assertEqual(node.status()["name"], "b")
-        for wrong in 0, 0.999, "61min", "soon":
+        for wrong in 0.999, "61min", "soon":
             self.assertRaisesRegex(canopy.Error, "silence.timeout", self.client, second,
                                    server_silence_timeout=wrong)
 

@@ -56,6 +56,7 @@ class Batches(TwoNodes):
         with node.batch():
             pass
         self.assert_fails(MISSING, "^1 publish has", node.flush)
+        node.take_failures()
 
     def test_it_waits_only_for_its_own_messages(self):
         node = self.second

@@ -9,6 +9,8 @@ from harness.paths import BIN, SOURCE
 
 RELEASED_HEADER = SOURCE / "tests/data/compat/libcanopy.so.1/canopy/canopy.h"
 HEADER = SOURCE / "include/canopy/canopy.h"
+# The changelog has their upgrade steps.
+REMOVED = {"canopy_take_repeated_failures", "canopy_add_results", "canopy_hold_confirmations"}
 
 
 def functions_in(header):
@@ -80,7 +82,8 @@ class CLibrary(EmbeddingCase):
         self.assertIn("canopy_receive", functions_in(RELEASED_HEADER))
         self.assertLessEqual(constants_in(RELEASED_HEADER).items(), constants_in(HEADER).items())
         for name, declaration in functions_in(RELEASED_HEADER).items():
-            self.assertEqual(functions_in(HEADER)[name], declaration)
+            self.assertEqual(functions_in(HEADER).get(name),
+                             None if name in REMOVED else declaration)
         released, current = fields_in(RELEASED_HEADER), fields_in(HEADER)
         for name, fields in released.items():
             self.assertEqual(current[name][:len(fields)], fields)

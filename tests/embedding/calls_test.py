@@ -1,13 +1,12 @@
-"""Which caller learns of a failed publish, and what cancelled and late calls leave behind."""
+"""How a failed publish is reported, and what cancelled and late calls leave behind."""
 
 import asyncio
-import inspect
 import itertools
 import os
 import socket
 import threading
 import unittest
-from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 from harness.full_run import FULL
 from harness.waiting import wait_until
@@ -59,140 +58,68 @@ class Calls(TwoNodes):
 
         return asyncio.run(asyncio.wait_for(main(), 2 * WAIT))
 
-    def test_each_task_learns_of_its_own_failures(self):
-        async def send(node, group, wrap, pause_s):
-            await wrap(node.publish(group))
-            await asyncio.sleep(pause_s)
-            try:
-                await wrap(node.flush())
-            except canopy.Error as error:
-                return error.code
-
-        async def main(node):
-            self.assertTrue(inspect.iscoroutinefunction(node.publish))
-            for wrap in (lambda call: call), asyncio.create_task:
-                for pause_s in (0, 0.01) * 25:
-                    self.assertEqual(await asyncio.gather(send(node, "g", wrap, 0),
-                                                          send(node, "nobody", wrap, pause_s)),
-                                     [None, MISSING])
-
-        self.first.create("g")
-        self.run_async(main)
-
     @once_in_a_quick_run
-    def test_a_task_learns_of_its_own_failures_through_a_thread(self):
-        async def send(group, pause_s):
-            await asyncio.to_thread(self.second.publish, group)
-            await asyncio.sleep(pause_s)
-            try:
-                await asyncio.to_thread(self.second.flush)
-            except canopy.Error as error:
-                return error.code
-
-        async def main():
-            asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
-            return await asyncio.gather(send("nobody", 0.2), send("g", 0.1))
-
-        self.first.create("g")
-        self.assertEqual(asyncio.run(main()), [MISSING, None])
-
-    def publish_and_flush(self):
-        self.second.publish("g")
-        self.second.flush()
-
-    @once_in_a_quick_run
-    def test_no_wrapper_and_no_other_flush_hides_a_failure_from_a_task(self):
-        async def main(publish_in, is_flushed_elsewhere):
-            self.second.publish("g")
+    def test_every_flush_raises_until_the_failures_are_taken(self):
+        async def main(publish_in, flush_in):
             await publish_in(lambda: self.second.publish("nobody"))
-            if is_flushed_elsewhere:
-                await outcome(asyncio.create_task(as_coroutine(lambda: self.second.flush())))
-            return [await outcome(as_coroutine(self.publish_and_flush)) for _ in range(2)]
+            self.second.publish("g")
+            return [await outcome(flush_in(self.second.flush)) for _ in range(2)]
 
         self.first.create("g")
-        for name, is_flushed_elsewhere in itertools.product(WRAPPERS, (False, True)):
-            with self.subTest(name, is_flushed_elsewhere=is_flushed_elsewhere):
-                self.assertEqual(asyncio.run(main(WRAPPERS[name], is_flushed_elsewhere)),
-                                 [MISSING, None])
+        for publishing, flushing in itertools.product(WRAPPERS, repeat=2):
+            with self.subTest(publishing=publishing, flushing=flushing):
+                self.assertEqual(asyncio.run(main(WRAPPERS[publishing], WRAPPERS[flushing])),
+                                 [MISSING, MISSING])
+                self.assertIs(self.second.take_failures().code, MISSING)
+                self.assertIsNone(self.second.take_failures())
+                self.second.flush()
 
-    @once_in_a_quick_run
-    def test_a_failure_that_was_reported_elsewhere_counts_again_when_its_task_ends(self):
-        async def send(node):
-            await node.publish("nobody")
-            self.assertEqual(await outcome(asyncio.create_task(flush(node))), MISSING)
-
-        async def flush(node):
-            await node.flush()
+    def test_a_flush_reports_what_a_task_has_published_for_another(self):
+        async def forward(node, waiting):
+            while True:
+                await node.publish(await waiting.get())
+                waiting.task_done()
 
         async def main(node):
+            waiting = asyncio.Queue()
+            forwarder = asyncio.create_task(forward(node, waiting))
             await node.publish("g")
-            await asyncio.create_task(send(node))
-            self.assertEqual([await outcome(node.flush()) for _ in range(2)], [MISSING, None])
+            waiting.put_nowait("nobody")
+            await waiting.join()
+            self.assertEqual(await outcome(node.flush()), MISSING)
+            self.assertIn("1 publish has failed", str(node.take_failures()))
+            forwarder.cancel()
 
         self.first.create("g")
         self.run_async(main)
+
+    @once_in_a_quick_run
+    def test_a_node_can_be_mocked(self):
+        node = mock.create_autospec(canopy.Node, instance=True)
+        node.publish("g", b"data")
+        node.publish.assert_called_once_with("g", b"data")
+        self.assertRaises(TypeError, node.publish)
+        asyncio.run(mock.create_autospec(canopy.AsyncNode, instance=True).flush())
+
+    def test_a_child_of_multiprocessing_flushes_when_it_exits(self):
+        messages = self.first.subscribe("g")
+        self.assertEqual(self.run_python(f"""import canopy_p2p, multiprocessing
+def work(group):
+    global node
+    node = canopy_p2p.Node(**{self.joining})
+    for _ in range(2000):
+        node.publish(group, "x" * 1000)
+for group in "g", "nobody":
+    child = multiprocessing.get_context("fork").Process(target=work, args=[group])
+    child.start()
+    child.join()
+    print(child.exitcode)"""), "0\n120\n")
+        for _ in range(2000):
+            messages.receive(WAIT)
 
     def test_allow_empty_does_not_waive_storage(self):
         self.assertRaises(canopy.Error, self.second.publish_confirmed, "nobody", allow_empty=True,
                           require_storage=True)
-
-    @once_in_a_quick_run
-    def test_a_task_learns_of_the_failures_of_one_that_has_ended(self):
-        async def send(node):
-            await node.publish("nobody")
-            await asyncio.sleep(0.1)
-
-        async def main(node):
-            await node.publish("g")
-            await asyncio.create_task(send(node))
-            with self.assertRaisesRegex(canopy.Error, "1 publish has failed"):
-                await node.flush()
-
-        self.first.create("g")
-        self.run_async(main)
-
-    def test_each_thread_learns_of_its_own_failures(self):
-        node, other = self.second, self.enterContext(ThreadPoolExecutor(1))
-        node.create("g")
-        # This thread is told too while the other has never flushed, or if it has published nothing.
-        for publishes, is_told in (True, True), (True, False), (False, True):
-            other.submit(node.publish, "nobody").result()
-            if publishes:
-                node.publish("g")
-            if is_told:
-                self.assert_fails(MISSING, "1 publish has", node.flush)
-            else:
-                node.flush()
-            self.assert_fails(MISSING, "1 publish has", other.submit(node.flush).result)
-            other.submit(node.flush).result()
-
-    def fail_in_a_helper(self):
-        # The method itself, looked up in a task, would count as that task's.
-        helper = threading.Thread(target=lambda: self.second.publish("nobody"))
-        helper.start()
-        helper.join()
-
-    def test_no_flush_hides_a_helpers_failure_from_the_other_threads(self):
-        node = self.second
-        node.create("g")
-        other, pool = (self.enterContext(ThreadPoolExecutor(1)) for _ in range(2))
-        node.flush()  # a thread learns only of what has been reported since its first call
-        for fail in self.fail_in_a_helper, lambda: pool.submit(node.publish, "nobody").result():
-            for flush in node.flush, self.publish_and_flush:
-                fail()
-                self.assert_fails(MISSING, "1 publish has", other.submit(flush).result)
-                self.assert_fails(MISSING, "1 publish has", flush)
-                other.submit(flush).result()
-                flush()
-
-    @once_in_a_quick_run
-    def test_a_later_thread_and_close_do_not_repeat_a_helpers_failure(self):
-        self.fail_in_a_helper()
-        with ThreadPoolExecutor(1) as other:
-            self.assert_fails(MISSING, "1 publish has", other.submit(self.second.flush).result)
-        with ThreadPoolExecutor(1) as later:
-            later.submit(self.second.flush).result()
-        self.second.close()
 
     def test_a_message_has_its_own_result(self):
         node = self.second
@@ -210,8 +137,7 @@ class Calls(TwoNodes):
     def test_uncollected_failures_are_logged_and_still_reported(self):
         with self.assertLogs("canopy_p2p", "WARNING") as logs:
             threading.Thread(target=self.second.publish, args=["nobody"]).start()
-            wait_until(lambda: "1 publish has failed; the first: nobody" in str(logs.output),
-                       "the warning")
+            wait_until(lambda: "a publish has failed: nobody" in str(logs.output), "the warning")
         self.assert_fails(MISSING, "1 publish has", self.second.close)
 
     def test_a_cancelled_worker_leaves_its_queue_group(self):
@@ -320,14 +246,9 @@ class ClientCalls(AsClients, Calls):
             self.skipTest("needs a full run")
         super().setUp()
 
-    def test_a_flush_does_not_wait_for_a_thread_that_flushes_for_itself(self):
-        node, other = self.second, self.enterContext(ThreadPoolExecutor(1))
-        node.create("g")
-        with self.first.subscribe("jobs", queue_group="w", prefetch=1):
-            other.submit(lambda: [node.flush(), *map(node.publish, ["jobs"] * 2)]).result()
-            node.publish("g")
-            node.flush(WAIT)
-            self.assert_fails(canopy.Code.TIMED_OUT, "may still be delivered", node.close, 0.1)
+    def test_a_max_age_of_0_is_no_limit(self):
+        self.first.create("log", mode="durable", max_age=0)
+        self.assertTrue(self.first.publish_confirmed("log").persisted)
 
     def test_a_failed_flush_at_exit_replaces_only_the_status_0(self):
         for given, status in (0, 120), (3, 3):

@@ -58,6 +58,7 @@ class Clients(PythonCase):
         for rights, allowed in (("watch", ["watch"]), ("work", ["watch", "work", "answer"]),
                                 ("publish:orders.>", ["order"]), ("admin", actions)):
             node = self.client(daemon, rights=rights)
+            self.addCleanup(node.take_failures)
             for name, action in actions.items():
                 with self.subTest(name, rights=rights):
                     if name in allowed:
@@ -198,6 +199,7 @@ class Clients(PythonCase):
             jobs.receive(WAIT)
             self.assertRaises(canopy.Timeout, node.flush, 0.2)
         self.assert_fails(Code.NO_MEMBER, "19 publishes have failed", node.flush, WAIT)
+        node.take_failures()
 
     def test_after_a_restart_publishes_wait_for_other_clients_to_reconnect(self):
         daemon = self.start_daemon("a")

@@ -119,6 +119,7 @@ class BehindNat(RingCase):
         with self.assertRaisesRegex(canopy.Error, f"no such group.*{ADVICE}"):
             one.publish("missing")
             one.flush()
+        one.take_failures()
         with other.subscribe("full.*", pattern=True, flow="drop") as messages:
             for _ in range(80):
                 other.publish("full.x", bytes(1_000_000))

@@ -66,6 +66,7 @@ class Messages(TwoNodes):
         for _ in range(3):
             self.second.publish("guarded")
         self.assert_fails(canopy.Code.DENIED, "3 publishes have failed", self.second.flush)
+        self.second.take_failures()
         self.second.publish("nobody")
         self.assert_fails(canopy.Code.NO_SUCH_GROUP, "nobody", self.second.close)
         self.assertRaises(canopy.Closed, self.second.publish, "g")
@@ -89,8 +90,8 @@ class Messages(TwoNodes):
         for number in range(100):
             self.first.publish("jobs", str(number))
         self.first.flush()
-        done = [leaving.receive(WAIT).data]
-        leaving.close()
+        with leaving:
+            done = [leaving.receive(WAIT).data]
         self.assertEqual(list(leaving), [])
         done += [staying.receive(WAIT).data for _ in range(99)]
         self.assertEqual(sorted(map(int, done)), list(range(100)))
@@ -325,8 +326,7 @@ class Process(TwoNodes):
         last_words = self.first.subscribe("g")
         self.run_python(f"import canopy_p2p as c; n = c.Node(**{self.joining}, data='d')\n"
                         "n.open_gateway('127.0.0.1:0', allow_anonymous=True)\n"
-                        "n.publish('g', 'bye'); n.publish('nobody')",
-                        status=120 if "server" in self.joining else 0)
+                        "n.publish('g', 'bye'); n.publish('nobody')", status=120)
         self.assertEqual(last_words.receive(WAIT).data, b"bye")
         self.assertIn("at exit: 1 publish has failed", self.errors)
 

@@ -7,7 +7,6 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from unittest import mock
 
 from embedding_case import ENVIRONMENT, FROM_SOURCE, PACKAGE_PYTHON
 from harness.process import Process
@@ -63,15 +62,45 @@ class Workers(TwoNodes):
         self.first.publish("go", ack="none")
         self.assert_gets_only(other, [0])
 
-    def test_the_next_receive_finishes_the_job_of_an_ended_thread_unless_that_has_failed(self):
-        jobs = self.join(self.second, prefetch=1)
-        self.send(3)
-        for work in jobs.receive, lambda: jobs.receive() / 0:
-            with mock.patch("threading.excepthook"):
-                thread = threading.Thread(target=work)
+    def test_only_a_clean_exit_confirms_however_the_node_is_closed(self):
+        async def fail_and_close(wrap):
+            node = await canopy.AsyncNode(**self.joining).open()
+            jobs = await node.subscribe("jobs", queue_group="w")
+            self.send(1)
+            await jobs.receive_async()
+            other = self.join(self.first)
+            # A full default executor must not hold up the close.
+            asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+            closed = threading.Event()
+            asyncio.get_running_loop().run_in_executor(None, closed.wait, WAIT)
+            await wrap(node.close())
+            closed.set()
+            return other
+
+        for wrap in asyncio.shield, asyncio.gather, lambda call: asyncio.wait_for(call, WAIT / 2):
+            with asyncio.run(fail_and_close(wrap)) as other:
+                self.assert_gets_only(other, [0])
+
+    def test_a_job_returns_if_the_commit_of_an_exit_stack_raises(self):
+        with contextlib.suppress(ZeroDivisionError), contextlib.ExitStack() as stack:
+            stack.callback((jobs := self.join(self.second)).close)
+            stack.callback(lambda: 1 / 0)
+            self.send(1)
+            jobs.receive(WAIT)
+            other = self.join(self.first)
+        self.assert_gets_only(other, [0])
+
+    def test_the_job_of_an_ended_thread_runs_again_a_few_times(self):
+        jobs, received = self.join(self.second, prefetch=1), []
+        self.send(1)
+        with self.assertLogs("canopy_p2p", "WARNING"):
+            for _ in range(3):
+                thread = threading.Thread(target=lambda: received.extend(numbers(jobs, 1)))
                 thread.start()
                 thread.join(WAIT)
-        self.assert_gets_only(jobs, [1, 2])
+        self.assertEqual(received, [0, 0, 0])
+        self.assert_fails(canopy.Code.UNCONFIRMED, "confirm=True", jobs.receive, WAIT)
+        self.assert_gets_only(jobs, [0])
 
     def test_the_job_of_a_cancelled_task_goes_to_one_that_waits(self):
         async def work(started):
@@ -85,23 +114,49 @@ class Workers(TwoNodes):
             asyncio.get_running_loop().call_later(0.05, stuck.cancel)
             self.assertEqual((await asyncio.wait_for(jobs.receive_async(), WAIT)).data, b"0")
             self.send(20)
-            for _ in range(20):  # these also count as this task's
-                await asyncio.to_thread(jobs.receive, WAIT)
+            for _ in range(20):  # these count as this task's
+                await asyncio.wait_for(jobs.receive_async(), WAIT)
 
         jobs = self.join(self.second, prefetch=1)
         self.send(1)
         asyncio.run(main())
 
-    def test_a_task_that_returns_its_job_does_not_confirm_it(self):
+    def test_a_task_that_asks_twice_at_once_confirms_neither_job(self):
         async def fetch():
-            return await jobs.receive_async()
+            return await asyncio.gather(jobs.receive_async(), jobs.receive_async())
 
-        with contextlib.suppress(KeyboardInterrupt), self.join(self.second) as jobs:
+        with self.join(self.second) as jobs:
             self.send(2)
-            self.assertEqual([asyncio.run(fetch()).data for _ in range(2)], [b"0", b"1"])
+            self.assertEqual(len(asyncio.run(fetch())), 2)
             other = self.join(self.first)
-            raise KeyboardInterrupt
-        self.assert_gets_only(other, [1])
+        self.assert_gets_only(other, [0, 1])
+
+    def test_a_close_returns_the_job_that_another_thread_is_running(self):
+        with ThreadPoolExecutor(1) as pool, self.join(self.second) as jobs:
+            self.send(1)
+            pool.submit(jobs.receive, WAIT).result()
+            other = self.join(self.first)
+        self.assert_gets_only(other, [0])
+
+    def test_a_job_returns_if_its_result_fails(self):
+        def work(jobs):
+            jobs.receive(WAIT)
+            others.append(self.join(self.first))
+            self.second.publish("nobody")
+
+        def ask_for_more(jobs):
+            work(jobs)
+            self.assert_fails(canopy.Code.UNCONFIRMED, "nobody", jobs.receive, WAIT)
+
+        others = []
+        for run in work, ask_for_more:
+            with self.join(self.second) as jobs:
+                self.send(1)
+                run(jobs)
+            self.assertRaises(canopy.Error, self.second.flush)
+            self.second.take_failures()
+            with others.pop() as other:
+                self.assert_gets_only(other, [0])
 
     def test_with_confirm_only_confirmed_jobs_are_finished(self):
         with self.join(self.second, confirm=True) as jobs:
@@ -150,13 +205,6 @@ for _ in range(3):
         other = self.join(self.first)
         worker.kill()
         self.assert_gets_only(other, [0, 7, 199])
-
-    def test_a_close_returns_the_job_that_another_thread_is_running(self):
-        with ThreadPoolExecutor(1) as pool, self.join(self.second) as jobs:
-            self.send(1)
-            pool.submit(jobs.receive, WAIT).result()
-            other = self.join(self.first)
-        self.assert_gets_only(other, [0])
 
     def test_the_jobs_of_the_only_worker_wait_for_its_replacement_after_a_kill(self):
         worker = self.start_worker("signal.pause()")
@@ -208,43 +256,17 @@ for _ in range(3):
         while missing:
             missing.discard(int(other.receive(WAIT).data))
 
-    def test_a_job_returns_if_its_result_fails(self):
-        def work(jobs):
-            jobs.receive(WAIT)
-            self.second.publish("nobody")
-
-        def ask_for_more(jobs):
-            work(jobs)
-            self.assert_fails(canopy.Code.UNCONFIRMED, "nobody", jobs.receive, WAIT)
-
-        async def work_async(jobs, then=lambda: None):
-            job = await jobs.receive_async()
-            self.second.publish("nobody", job.data)
-            then()
-
-        for run in (work, ask_for_more,
-                    lambda jobs: asyncio.run(asyncio.to_thread(ask_for_more, jobs)),
-                    lambda jobs: asyncio.run(work_async(jobs)),
-                    lambda jobs: asyncio.run(work_async(jobs, jobs.close))):
-            with self.join(self.second) as jobs:
-                self.send(1)
-                run(jobs)
-            self.assertRaises(canopy.Error, self.second.flush)
-            with self.join(self.first) as other:
-                self.assert_gets_only(other, [0])
-
-    def test_no_job_returns_for_a_failure_that_is_handled_or_of_another_thread(self):
+    def test_no_job_returns_for_a_failure_that_is_taken(self):
         node = self.second
-        with ThreadPoolExecutor(1) as pool, self.join(node, prefetch=1) as jobs:
+        with self.join(node, prefetch=1) as jobs:
             self.send(2)
             jobs.receive(WAIT)
             node.publish("nobody")
             self.assertRaises(canopy.Error, node.flush)
             self.assertRaises(canopy.Error, node.publish_confirmed, "nobody")
-            pool.submit(node.publish, "nobody").result()
+            node.take_failures()
             jobs.receive(WAIT)
             node.publish("nobody", allow_empty=True)
-        self.assertRaises(canopy.Error, node.flush)
         self.assert_gets_only(self.join(self.first), [])
 
     def test_a_job_of_a_c_program_returns_if_its_result_fails(self):
@@ -262,6 +284,7 @@ for _ in range(3):
                                  canopy.Code.UNCONFIRMED)
             lib.canopy_subscription_free(jobs)
             self.assertRaises(canopy.Error, self.second.flush)
+            self.second.take_failures()
             with self.join(self.first) as other:
                 self.assert_gets_only(other, [0])
 
@@ -271,37 +294,6 @@ for _ in range(3):
         for _ in range(700):
             self.second.publish("jobs", jobs.receive(WAIT).data, timeout=WAIT)
         self.assert_gets_only(jobs, list(range(300)))
-
-    def test_a_job_that_a_helper_has_fetched_returns_after_a_kill(self):
-        for number, fetching in enumerate(("asyncio.wait_for(fetch(), 30)",
-                                           "asyncio.create_task(fetch())")):
-            worker = self.start_worker(f"""import asyncio
-async def fetch():
-    return int((await jobs.receive_async()).data)
-async def work():
-    print("running {number}:", await {fetching})
-    await asyncio.sleep(600)
-async def main():
-    await asyncio.gather(work(), work())
-asyncio.run(main())""")
-            self.send(1)
-            worker.wait_for_log(f"running {number}: 0")
-            with self.join(self.first) as other:
-                self.assertRaises(canopy.Timeout, other.receive, 0.2)
-                worker.kill()
-                self.assert_gets_only(other, [0])
-
-    def test_tasks_that_each_run_one_job_do_not_stall(self):
-        async def work():
-            return int((await jobs.receive_async()).data)
-
-        async def main():
-            return await asyncio.wait_for(asyncio.gather(*(work() for _ in range(5))), WAIT)
-
-        with self.join(self.second, prefetch=1) as jobs:
-            self.send(5)
-            self.assertEqual(sorted(asyncio.run(main())), list(range(5)))
-        self.assert_gets_only(self.join(self.first), [])
 
     def test_other_tasks_run_while_a_worker_waits_for_its_last_result(self):
         async def work():

@@ -567,6 +567,7 @@ TEST_F(NodeTest, AFullMailboxRefusesAndCounts) {
 TEST_F(NodeTest, WhatSlowSubscribersLoseIsCounted) {
   Node& node = start("a");
   JoinOptions narrow;
+  narrow.flow = FlowPolicy::drop;
   narrow.queue_messages_max = 1;
   Subscription group = wait(node.async_join({"g", ""}, narrow, use_future));
   for (int i = 0; i < 3; ++i) wait(node.async_publish({"g", ""}, Payload("x"), {}, use_future));

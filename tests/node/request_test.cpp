@@ -368,6 +368,7 @@ TEST_F(RequestTest, ABusySubscriberDoesNotGetWhatNobodyWaitsForAnyMore) {
 TEST_F(RequestTest, AnycastsAreNotDroppedForLaterMessages) {
   Node& a = start("a");
   JoinOptions narrow;
+  narrow.flow = FlowPolicy::drop;
   narrow.queue_messages_max = 2;
   Subscription group = wait(a.async_join(work, narrow, use_future));
   wait(a.async_anycast(work, Payload("1"), {}, use_future));

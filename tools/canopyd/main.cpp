@@ -1,7 +1,6 @@
 // canopyd: one peer of a Canopy cluster, as a daemon.
 #include <cstdio>
 #include <iostream>
-#include <sys/auxv.h>
 
 #include <malloc.h>
 #include <unistd.h>
@@ -136,11 +135,5 @@ int main(int argc, char** argv) {
     canopy::tools::reread_command_line(next.table, argc, argv);
     return ConfigWatch::values_of(next.table);
   });
-  const int status = canopy::node::run_daemon(settings, modules, config);
-  if (status != canopy::node::start_again) return status;
-  // Unlike /proc/self/exe, the original path keeps the name of the process.
-  // NOLINTNEXTLINE(performance-no-int-to-ptr)
-  ::execv(reinterpret_cast<const char*>(::getauxval(AT_EXECFN)), argv);
-  std::perror("canopyd: cannot restart");
-  return 1;
+  return canopy::node::run_daemon(settings, modules, config);
 }

@@ -53,10 +53,15 @@ std::string escaped(std::string_view text) {
 }
 
 void append_escaped(std::string& out, std::string_view text) {
-  if (is_printable_ascii(text))
-    out += text;
-  else
-    out += escaped(text);
+  for (;; out += "\\\\") {
+    const std::string_view piece = text.substr(0, text.find('\\'));
+    if (is_printable_ascii(piece))
+      out += piece;
+    else
+      out += escaped(piece);
+    if (piece.size() == text.size()) return;
+    text.remove_prefix(piece.size() + 1);
+  }
 }
 
 }  // namespace canopy::tools

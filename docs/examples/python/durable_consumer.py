@@ -19,7 +19,7 @@ def report(loss: canopy.Lost) -> None:
 def main(token_file: str, *servers: str) -> None:
     with canopy.Node(server=servers, server_token_file=token_file) as node:
         # from_ applies only the first time. After that, the consumer has a stored position.
-        orders = node.subscribe("orders", consumer="billing", from_="earliest", on_loss=report)
+        orders = node.subscribe("orders", consumer="billing", on_loss=report)
         for order in orders:
             print(order.data.decode(), flush=True)
             # A crash before the commit repeats the order, so processing it twice must be safe.

@@ -101,6 +101,7 @@ class ControlSink final : public clients::Sink {
     send(std::move(answer), position);
   }
 
+  bool releases_consumer() const override { return true; }
   std::size_t window() const override { return window_; }
   std::size_t work_window() const override { return work_window_; }
 

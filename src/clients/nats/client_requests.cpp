@@ -41,7 +41,8 @@ void ClientRequests::answer_request(Request& request, error_code error,
                                     const PublishResult& result) {
   const std::string& subject = request.subject.name;
   const std::string& reply = request.reply;
-  if (!error && result.persisted) {
+  // JetStream compares only ids, so a message with another payload is a duplicate too.
+  if ((!error || error_cause(error) == ErrorCause::id_reused) && result.persisted) {
     json::object stored{{"stream", result.stored_in.empty() ? subject : result.stored_in},
                         {"seq", result.position}};
     if (result.duplicate) stored["duplicate"] = true;

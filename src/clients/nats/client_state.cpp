@@ -36,6 +36,7 @@ void ClientState::deny(std::string_view action, std::string_view subject,
 }
 
 void ClientState::note_failure(error_code error, const PublishResult& result) {
+  if (error_cause(error) == ErrorCause::id_reused) return;  // a duplicate, by the rules of NATS
   // It is no failure that nobody has subscribed.
   if (error == errc::no_such_group &&
       (error_cause(error) != ErrorCause::deleted || result.no_subscribers))

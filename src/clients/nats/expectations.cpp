@@ -13,6 +13,20 @@
 namespace canopy::clients::nats {
 namespace {
 
+// The headers of JetStream's features that a log lacks, with the refusals of nats-server.
+struct MissingFeature {
+  std::string_view header_start;
+  std::uint32_t code;
+  const char* description;
+};
+constexpr std::uint32_t bad_request = 10003;
+constexpr MissingFeature missing_features[] = {
+    {"\nNats-Rollup:", bad_request, nullptr},
+    {"\nNats-TTL:", 10166, "per-message TTL is disabled"},
+    {"\nNats-Incr:", 10168, "message counters is disabled"},
+    {"\nNats-Batch-Id:", 10174, "atomic publish is disabled"},
+    {"\nNats-Schedule", 10188, "message schedules is disabled"}};
+
 void add_expectation(durable::Condition& condition, std::string_view key, std::string_view value) {
   // As in JetStream, a malformed number matches no position.
   const std::uint64_t position = read_decimal<std::uint64_t>(value).value_or(UINT64_MAX);
@@ -29,7 +43,7 @@ void add_expectation(durable::Condition& condition, std::string_view key, std::s
         wire::hash_publish_id(publish_id({{"Nats-Msg-Id", std::string(value)}}));
     condition.set_last_id(id.data(), id.size());
   } else {
-    condition.set_unsupported(true);
+    condition.set_unsupported(bad_request);
   }
 }
 
@@ -40,9 +54,8 @@ std::string condition_of(std::string_view subject, std::string_view header_block
   constexpr std::string_view prefix = "\nNats-Expected-";
   if (header_block.find("\nNats-") == std::string_view::npos) return {};
   durable::Condition condition;
-  // A log cannot replace its earlier messages, so it must not acknowledge a request to do that.
-  if (header_block.find("\nNats-Rollup:") != std::string_view::npos)
-    condition.set_unsupported(true);
+  for (const MissingFeature& feature : missing_features)
+    if (header_block.contains(feature.header_start)) condition.set_unsupported(feature.code);
   for (std::size_t at = 0; (at = header_block.rfind(prefix)) != std::string_view::npos;
        header_block = header_block.substr(0, at)) {
     std::string_view line = header_block.substr(at + prefix.size());
@@ -52,7 +65,7 @@ std::string condition_of(std::string_view subject, std::string_view header_block
     if (value != std::string_view::npos) add_expectation(condition, key, line.substr(value));
   }
   if (!condition.has_last_position_of_name() && !condition.name().empty())
-    condition.set_unsupported(true);
+    condition.set_unsupported(bad_request);
   if (condition.has_last_position_of_name() && condition.name().empty())
     condition.set_name(std::string(subject));
   return condition.SerializeAsString();
@@ -60,7 +73,7 @@ std::string condition_of(std::string_view subject, std::string_view header_block
 
 std::string refusal_of_condition(std::string_view subject, boost::system::error_code error,
                                  const PublishResult& result) {
-  const auto refusal = [&](int number, const std::string& description) {
+  const auto refusal = [&](std::uint32_t number, const std::string& description) {
     return boost::json::serialize(boost::json::object{
         {"error", {{"code", 400}, {"err_code", number}, {"description", description}}},
         {"stream", result.stored_in.empty() ? std::string(subject) : result.stored_in},
@@ -72,7 +85,10 @@ std::string refusal_of_condition(std::string_view subject, boost::system::error_
     case ErrorCause::wrong_last_position:
       return refusal(10071, "wrong last sequence: " + std::to_string(result.position));
     case ErrorCause::unchecked_condition:
-    case ErrorCause::old_gateway: return refusal(10003, error.message());
+      for (const MissingFeature& feature : missing_features)
+        if (feature.code == result.position && feature.description != nullptr)
+          return refusal(feature.code, feature.description);
+      return refusal(bad_request, error.message());
     default: return {};
   }
 }

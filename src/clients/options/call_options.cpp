@@ -127,7 +127,7 @@ const CallTable<JoinOptions>& join_table() {
          "Replay a durable group from here, then continue live"},
         parsed(&Join::from, ReplayStart::parse, node::replay_start_forms)},
        {{"consumer", text, "NAME",
-         "Store the position in a durable group under this name, and resume from it"},
+         "Read a durable group from the start, or from the position stored under this name"},
         checked(&Join::consumer, check_name),
         in_all,
         in_http | in_c},
@@ -165,7 +165,7 @@ const CallTable<JoinOptions>& join_table() {
         checked(&Join::name, check_name),
         in_all,
         in_http | in_c}},
-      {{"at-most-once", needs, {"queue-group"}},
+      {{"at-most-once", needs, {"queue-group"}, in_all, "", "anycast"},
        {"until", excludes, {"pattern", "queue-group", "last", "no-positions"}},
        {"queue-group",
         excludes,
@@ -234,7 +234,7 @@ const CallTable<CreateChoices>& create_table() {
                                                  {"ordered", GroupMode::ordered},
                                                  {"durable", GroupMode::durable}})},
        {{"max-age", numeral, "DURATION",
-         "How long a durable group keeps messages (default 7d; 0 for no limit)"},
+         "How long a durable group keeps messages (default 0, no limit)"},
         parsed(&Create::max_age, node::parse_age, node::age_forms)},
        {{"max-size", numeral, "SIZE", "How much a durable group keeps (default 0, no limit)"},
         parsed(&Create::max_size, parse_byte_size, node::size_forms)},
@@ -268,9 +268,6 @@ JoinOptions read_join(CallSource& source) {
     source.refuse(quoted_term("until", dialect) + " lies before " + quoted_term("from", dialect));
   const bool shares = !options.queue_group.empty();
   if (shares) options.identity = options.name;
-  if (!options.flow && dialect == in_http)
-    options.flow = shares ? FlowPolicy::wait : FlowPolicy::drop;
-  if (!options.flow && dialect == in_c) options.flow = FlowPolicy::automatic;
   // In C, the option also sizes the queue of a plain subscription.
   if (dialect == in_c && !shares && options.prefetch != 0)
     options.queue_messages_max = options.prefetch;

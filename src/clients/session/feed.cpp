@@ -115,6 +115,7 @@ void Feed::joined(error_code error, Subscription subscription) {
   position_ = subscription_.position();
   Reader& reader = Reader::of(subscription_);
   reader.returns = tag_ == 0;  // NATS clients get nothing from before they subscribed
+  reader.commits_late = !options_.consumer.empty() && sink_->releases_consumer();
   if (options_.cursor) sink_->on_mark(reader.first_mark);
   if (!std::exchange(started_, true)) {
     sink_->on_started({}, subscription_);
@@ -371,7 +372,10 @@ void Feed::end(error_code reason) {
   if (outlives_group_) return;
   // The client goes on with what it has been sent. What it then leaves undone is counted.
   outlives_group_ = reason == errc::no_such_group && unconfirmed_.messages() != 0;
-  if (!outlives_group_) {
+  // A reader that has lost its consumer stays known too, so that its commits are refused.
+  const bool keeps_consumer = (!reason || error_cause(reason) == ErrorCause::consumer_in_use) &&
+                              subscription_ && Reader::of(subscription_).commits_late;
+  if (!outlives_group_ && !keeps_consumer) {
     unconfirmed_.take();
     close();
   }

@@ -52,6 +52,8 @@ class Sink {
   // If not 0, events wait while this many bytes that the sink has sent lack the client's credit.
   virtual std::size_t window() const { return 0; }
   std::size_t uncredited_bytes = 0;
+  // Whether the client cancels a consumer's subscription after its end, when it has finished.
+  virtual bool releases_consumer() const { return false; }
 
   // Precedes on_started() and each event, if JoinOptions::cursor is set. It may be unset.
   virtual void on_mark(const wire::CursorMark& /*mark*/) {}

@@ -77,8 +77,9 @@ struct Server::Parts {
 
   std::shared_ptr<HttpSession> serve(std::size_t /*loop*/,
                                      const std::shared_ptr<Connection>& connection) {
-    return std::make_shared<HttpSession>(connection, protocol,
-                                         std::bind_front(&Router::handle, &router));
+    return std::make_shared<HttpSession>(
+        connection, protocol, std::bind_front(&Router::handle, &router),
+        std::bind_front(&SitePolicy::lists_origin, &router.sites()));
   }
 
   void refused(const Endpoint& /*client*/) {

@@ -30,6 +30,13 @@ class GatewayModule final : public Module {
   }
   Listen listen() const override { return {"--gateway", settings_.listen}; }
 
+  // Daemons share their queues unless they are told not to.
+  GatewayOptions gateway_options() const {
+    GatewayOptions options = to_gateway_options(settings_);
+    if (options.storage.scope == QueueScope::automatic) options.storage.scope = QueueScope::ring;
+    return options;
+  }
+
   void prepare() const override {
     queue::Md5::require();
     // A gateway's threads free each other's memory. The thresholds keep the memory of one batch for
@@ -40,7 +47,7 @@ class GatewayModule final : public Module {
   }
 
   void check(const DaemonSettings& daemon) const override {
-    const GatewayOptions options = to_gateway_options(settings_);
+    const GatewayOptions options = gateway_options();
     std::error_code ignored;
     const bool has_store = !daemon.data.empty() &&
                            std::filesystem::exists(store::store_directory(daemon.data), ignored);
@@ -58,7 +65,7 @@ class GatewayModule final : public Module {
   std::string start(const Host& host) override {
     host_.emplace(host);
     routing::is_daemon_process = true;
-    gateway_.emplace(host.hub.node, to_gateway_options(settings_));
+    gateway_.emplace(host.hub.node, gateway_options());
     host.hub.queues = queues_ = std::make_shared<clients::GatewayQueues>(host.io, *gateway_);
     if (queues_->certificate_term().expiry != WallTime{})
       host.hub.certificates[certificate_option] = [this] { return queues_->certificate_term(); };

@@ -228,6 +228,11 @@ bool Schedule::has_whole_copy() const {
   });
 }
 
+std::size_t Schedule::hosts_not_current() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      followers_, [](const auto& each) { return !each.second.report.shortfall().empty(); }));
+}
+
 std::vector<std::string> Schedule::shortfalls() const {
   std::vector<std::string> all;
   // Hosts with the same text share a warning. The keys are its singular and its plural.

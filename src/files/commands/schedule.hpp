@@ -37,6 +37,7 @@ class Schedule {
   bool has_whole_copy() const;
   // One text for each receiver that has the files that were sent, but not the whole trees.
   std::vector<std::string> shortfalls() const;
+  std::size_t hosts_not_current() const;
   std::vector<ReceiverStatus> receivers(MonoTime now) const;
 
  private:

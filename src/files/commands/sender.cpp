@@ -424,9 +424,15 @@ void Sender::finish_if_settled() {
     return stop({errc::unconfirmed,
                  fmt::format("{} of {} receivers did not get the files", failed, all.size())});
   const auto doubtful = commands(CommandState::failed) + commands(CommandState::unknown);
-  if (!options_.wait_for_commands || doubtful == 0) return stop({});
-  stop({errc::unconfirmed, fmt::format("{} of {} receivers did not report a successful command",
-                                       doubtful, all.size())});
+  if (options_.wait_for_commands && doubtful != 0)
+    return stop(
+        {errc::unconfirmed, fmt::format("{} of {} receivers did not report a successful command",
+                                        doubtful, all.size())});
+  stop({});
+  // The transfer stands, so only its sender is told.
+  if (const std::size_t behind = schedule_->hosts_not_current(); behind != 0)
+    result_ = {errc::unconfirmed,
+               fmt::format("{} of {} receivers are not current", behind, all.size())};
 }
 
 void Sender::stop(const Problem& reason) {

@@ -8,8 +8,8 @@
 #include <pthread.h>
 
 #include "io/clock.hpp"
+#include "io/resources.hpp"
 #include "io/signal_guard.hpp"
-#include "io/thread.hpp"
 
 namespace canopy::files {
 

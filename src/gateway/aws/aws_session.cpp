@@ -25,6 +25,8 @@ void AwsSession::on_refusal(unsigned status, const std::string& reason) {
   loop_.shared.refusals.record(status == 503 ? RefusalCause::overload : RefusalCause::protocol,
                                connection()->client().host, reason);
   if (status == 408) return connection()->hang_up();
+  if (const std::string_view origin = refused_origin(); loop_.shared.options.cors.allows(origin))
+    add_header("Access-Control-Allow-Origin", origin);
   respond(status, "text/plain", reason + '\n');
 }
 

@@ -137,6 +137,7 @@ struct Bridges::Bridge : Backlog {
     for (const auto& operation : std::exchange(removals, {})) operation->complete(error);
   }
 
+  WallTime deleted_at = {};                   // when its durable group was last known not to exist
   const WallTime added_at = net::wall_now();  // or loaded
   std::string filter;
   Stage stage = Stage::listening;
@@ -161,7 +162,7 @@ struct Bridges::Bridge : Backlog {
 
   // Copying:
   boost::asio::steady_timer send_timer;
-  // It is set from next_part() until the part is stored, refused or given up, also while it waits
+  // It is set from next_part() until the part is stored or given up, also while it waits
   // to be sent again. Whatever abandons a part must also raise `attempt`.
   std::optional<Part> sending;
   std::uint64_t attempt = 0;           // the outcomes of earlier ones are ignored

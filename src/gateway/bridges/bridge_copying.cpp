@@ -10,17 +10,6 @@ namespace {
 
 constexpr std::chrono::milliseconds send_pause{200};
 
-// Whether the same can be taken in a while.
-bool passes(queue::ErrorCode code) {
-  return code == queue::ErrorCode::service_unavailable ||
-         code == queue::ErrorCode::request_throttled;
-}
-
-std::string place_of(const Message& message) {
-  if (message.epoch != 0) return fmt::format("position {}", message.position);
-  return fmt::format("id {}-{}", message.id.publisher.to_hex().substr(0, 8), message.id.sequence);
-}
-
 }  // namespace
 
 // Takes the next step, if there is one. It may be called at any time.
@@ -164,20 +153,10 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
     const queue::Error& error = outcome.error();
     if (!error.redirect.empty() || is_gone(error)) return queue_has_gone(bridge);
     if (bridge->is_joined()) bridge->problem = error.message;
-    if (passes(error.code)) return later(bridge, bridge->send_timer, send_pause, &Bridges::send);
-    if (log_.allow())
-      log::error("the queue {} rejected a message from {}: {}", bridge->name.queue.name,
-                 bridge->shown_group, error.message);
-    lose(*bridge, bridge->sending->messages);
-    bridge->sending->lost = 0;
-    bridge->sending->position = {};
-  } else {
-    const BridgeCounts& counts = get<queue::Bridge>(*outcome).counts;
-    if (counts.refused > bridge->counts.refused)
-      log_refused(*bridge, counts.refused - bridge->counts.refused);
-    update_counts(*bridge, counts);
-    if (bridge->is_joined()) bridge->problem.clear();
+    return later(bridge, bridge->send_timer, send_pause, &Bridges::send);
   }
+  update_counts(*bridge, get<queue::Bridge>(*outcome).counts);
+  if (bridge->is_joined()) bridge->problem.clear();
   bridge->complete_part();
   commit(bridge);
   advance(bridge);
@@ -194,25 +173,6 @@ void Bridges::update_counts(Bridge& bridge, const BridgeCounts& counts) {
   // A listing may have read the topic's queue just before this part arrived.
   if (is_hidden(bridge.name.queue)) bridge.topic_backlog += counts.sent - bridge.counts.sent;
   bridge.counts = counts;
-}
-
-// A queue refuses by the size of the payload, so these are the largest messages of the part.
-void Bridges::log_refused(const Bridge& bridge, std::size_t count) {
-  if (!log_.allow()) return;
-  std::vector<const Message*> part(bridge.sending->messages);
-  for (std::size_t i = 0; i < part.size(); ++i) part[i] = &bridge.received[i];
-  std::ranges::stable_sort(part, std::greater(),
-                           [](const Message* one) { return one->payload.size(); });
-  constexpr std::size_t named_max = 32;
-  part.resize(std::min({part.size(), count, named_max}));
-  std::string places;
-  for (const Message* message : part)
-    places += fmt::format("{}{} ({} bytes)", places.empty() ? "" : ", ", place_of(*message),
-                          message->payload.size());
-  log::warn(
-      "the bridge from {} to {} has skipped {} of its messages as larger than MaximumMessageSize: "
-      "{}",
-      bridge.shown_group, bridge.name.queue.name, count, places);
 }
 
 }  // namespace canopy::detail

@@ -6,6 +6,7 @@
 #include "base/text_reader.hpp"
 #include "gateway/bridges/bridge.hpp"
 #include "node/bridge_announcement.hpp"
+#include "overlay/wire/cursor.hpp"
 
 namespace canopy::detail {
 
@@ -69,6 +70,14 @@ void Bridges::join(const BridgePtr& bridge) {
     options.resume_after = bridge->position;
     if (!bridge->reads_log()) options.cursor = bridge->cursor;
   }
+  if (bridge->start == Bridge::Start::now && bridge->deleted_at != WallTime{}) {
+    // The publishers still have what a new group without a log has got since then.
+    wire::Cursor since;
+    since.note(
+        {.stream = wire::CursorMark::begins, .time = bridge->deleted_at, .is_current = true});
+    options.cursor = since.encode();
+    options.resume_after.emplace();
+  }
   bridge->before_join = bridge->queued();
   node_.join(relative_name(bridge->group, cluster_), options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
@@ -103,8 +112,13 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
   answer_additions(*bridge);
   if (error == errc::not_active)
     return later(bridge, bridge->join_timer, activation_pause, &Bridges::join);
-  if (error_cause(error) == ErrorCause::deleted && bridge->filter.empty()) {
+  if (error_cause(error) == ErrorCause::deleted && durable::is_log_epoch(bridge->position.epoch)) {
+    // A stand-in would make publishes succeed, and their publishers would take them for stored.
+    bridge->start = Bridge::Start::now;
+    bridge->deleted_at = net::wall_now() - join_pause;
+  } else if (error_cause(error) == ErrorCause::deleted && bridge->filter.empty()) {
     if (!bridge->stand_in) return join_stand_in(bridge);
+    bridge->problem = "the group is deleted, so the bridge takes what is published to its name";
     bridge->start = Bridge::Start::now;
     // No later group can have these.
     take(*bridge, SubscriptionReader::of(bridge->stand_in)
@@ -150,6 +164,7 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
       bridge->cursor != Bridge::group_deleted &&
       !(bridge->stand_in && SubscriptionReader::of(bridge->stand_in).options().resume_after))
     missed(*bridge, 0, LossCause::unknown);
+  bridge->deleted_at = {};
   bridge->subscription = std::move(subscription);
   SubscriptionReader& reader = SubscriptionReader::of(bridge->subscription);
   reader.feeds_bridge = true;

@@ -137,7 +137,6 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void send(const BridgePtr& bridge);
   void sent(const BridgePtr& bridge, const queue::Outcome& outcome);
   void update_counts(Bridge& bridge, const BridgeCounts& counts);
-  void log_refused(const Bridge& bridge, std::size_t count);
 
   // bridge_consumer.cpp
   std::string new_consumer(const Bridge& bridge) const;

@@ -2,6 +2,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "base/error_text.hpp"
 #include "storage/dispatch/request.hpp"
 
 namespace canopy::detail {
@@ -12,6 +13,7 @@ namespace {
 
 struct BridgeReport {
   int error = 0;  // an errc
+  std::string text;
   std::vector<BridgeInfo> bridges;
 };
 
@@ -64,7 +66,8 @@ class ClusterBridges::OfPartition final : public node::Extension {
     const auto report = [call](error_code error, std::vector<BridgeInfo> infos) {
       if (error == errc::shutting_down)
         return call->done(queue::not_executed_because("the queue's owner is changing"));
-      call->done(queue::op::reply(BridgeReport{error.value(), std::move(infos)}));
+      call->done(queue::op::reply(
+          BridgeReport{error.value(), error ? error.message() : "", std::move(infos)}));
     };
     if (order.verb == Order::Verb::feed) {
       auto action = queue::unpack<queue::SendMulticasts>(queue::buffer_from(order.queue));
@@ -89,10 +92,8 @@ class ClusterBridges::OfPartition final : public node::Extension {
   const std::shared_ptr<Bridges> bridges_;
 };
 
-std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
-                                                                std::shared_ptr<Bridges> running) {
-  if (!running)
-    running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
+std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local) {
+  auto running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
   running->join_cluster(waiting_);
   return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
@@ -103,24 +104,26 @@ void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Or
   if (router_ == nullptr) return done(errc::shutting_down, {});
   if (!queue || (queue->name.empty() && order.verb != Order::Verb::list))
     return done(errc::no_such_queue, {});
-  router_->call(queue::Caller::local_root(queue->account),
-                queue::ExtensionCall{extension, *queue, queue::buffer_from(queue::pack(order))},
-                routing::make_call([done](const queue::Outcome& outcome) {
-                  if (!outcome)
-                    return done(
-                        routing::failed_with(outcome, queue::ErrorCode::queue_does_not_exist)
-                            ? errc::no_such_queue
-                            : errc::unavailable,
+  router_->call(
+      queue::Caller::local_root(queue->account),
+      queue::ExtensionCall{extension, *queue, queue::buffer_from(queue::pack(order))},
+      routing::make_call([done](const queue::Outcome& outcome) {
+        if (!outcome)
+          return done(routing::failed_with(outcome, queue::ErrorCode::queue_does_not_exist)
+                          ? errc::no_such_queue
+                          : errc::unavailable,
+                      {});
+        std::vector<BridgeInfo> all;
+        for (const Buffer& body : get<queue::ExtensionResult>(*outcome).bodies) {
+          const auto report = queue::unpack<BridgeReport>(body);
+          if (!report) return done(errc::protocol, {});
+          if (report->error != 0)
+            return done(with_text(static_cast<errc>(report->error), ErrorCause::none, report->text),
                         {});
-                  std::vector<BridgeInfo> all;
-                  for (const Buffer& body : get<queue::ExtensionResult>(*outcome).bodies) {
-                    const auto report = queue::unpack<BridgeReport>(body);
-                    if (!report || report->error != 0)
-                      return done(report ? static_cast<errc>(report->error) : errc::protocol, {});
-                    all.insert(all.end(), report->bridges.begin(), report->bridges.end());
-                  }
-                  done({}, std::move(all));
-                }));
+          all.insert(all.end(), report->bridges.begin(), report->bridges.end());
+        }
+        done({}, std::move(all));
+      }));
 }
 
 void ClusterBridges::add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) {

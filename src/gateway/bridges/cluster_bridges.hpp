@@ -23,10 +23,8 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
         waiting_(std::make_shared<WaitingBridges>(cluster_, mark_)),
         router_(&router) {}
 
-  // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
-  // that the partition already has, which go on without interruption.
-  std::unique_ptr<node::Extension> make_extension(gateway::Service& local,
-                                                  std::shared_ptr<Bridges> running = nullptr);
+  // Runs the bridges of one partition. It must not outlive this object.
+  std::unique_ptr<node::Extension> make_extension(gateway::Service& local);
   // The bridges of partitions that open while `pause` exists keep it until they listen.
   void share(const std::shared_ptr<PublishPause>& pause) { pause_ = pause; }
   // Starts and ends bridges whose queues have migrated: here, or at the owner of one queue.

@@ -81,6 +81,7 @@ class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
   }
 
   void on_published(std::size_t index, error_code error, const PublishResult& result) {
+    if (error_cause(error) == ErrorCause::id_reused) error = {};  // only its envelope can differ
     errors_[index] = error;
     if (index == 0 && !error && result.persisted && result.stored_in.empty()) is_durable_ = true;
     if (++completed_ != errors_.size()) return;

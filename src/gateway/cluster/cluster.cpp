@@ -1,5 +1,7 @@
 #include "gateway/cluster/cluster.hpp"
 
+#include <ranges>
+
 #include <fmt/format.h>
 
 #include <canopy/error.hpp>
@@ -81,6 +83,7 @@ class Cluster::Assembly : ClusterParts {
 
   void start(ClusterHooks hooks);
   void stop();
+  void retire();
   std::vector<Counter> counters() const;
   node::GatewayFacts facts() const;
 
@@ -88,6 +91,8 @@ class Cluster::Assembly : ClusterParts {
   std::optional<StorageCommands> commands;
   // Set once the database has been found. `pools` and `group` exist from then on.
   std::atomic<DefinitionCopies*> definition_copies = nullptr;
+
+  std::atomic<bool> has_only_own_store = false;
 
   bool awaits_database() const { return tables && definition_copies == nullptr; }
 
@@ -99,12 +104,14 @@ class Cluster::Assembly : ClusterParts {
   postgres::PoolIdentity find_database();
   void join_pools(const postgres::PoolIdentity& identity);
   void join_group(const std::string& secret);
+  void declare_and_open();
   void finish_startup();
   void await_database();
   void admit_embedded_queues();
   void heard(const Notice& notice);
   void announce();
   void announce_stop_if_empty();
+  void announce_absent_queues();
   void update_status();
   void update_name_problems();
 
@@ -183,7 +190,8 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
   router.emplace(loop, *dispatcher, directory(), *locator,
                  RouterOptions{limits, request_bytes_max, options.create_on_first_use,
                                storage_.is_postgres(), self.id});
-  commands.emplace(static_cast<ClusterParts&>(*this));
+  commands.emplace(static_cast<ClusterParts&>(*this),
+                   [this](const AttachRequest& request) { hooks_.attach(request); });
 }
 
 postgres::PoolIdentity Cluster::Assembly::find_database() {
@@ -220,7 +228,9 @@ void Cluster::Assembly::join_group(const std::string& secret) {
 
 void Cluster::Assembly::start(ClusterHooks hooks) {
   hooks_ = std::move(hooks);
-  on_overlay(*node_, [this](node::Overlay& overlay) {
+  bool is_alone = false;
+  on_overlay(*node_, [&](node::Overlay& overlay) {
+    is_alone = ring && overlay.has_always_been_alone();
     overlay.set_gateway_receiver(
         [this, mailbox = loop.mailbox()](const PeerDescriptor& /*from*/, const Buffer& frame) {
           mailbox->post([this, frame] { forwarder->channel().receive(frame, loop.now()); },
@@ -238,8 +248,22 @@ void Cluster::Assembly::start(ClusterHooks hooks) {
     update_name_problems();
     hooks_.tick();
   });
+  // A peer that has never had company need not wait for other gateways, and is ready at once.
+  if (is_alone) ring->settle();
   loop.start();
-  startup_ = std::async(std::launch::async, [this] { finish_startup(); });
+  startup_ = std::async(std::launch::async, [this, is_alone] {
+    if (!is_alone) finish_startup();
+  });
+  if (is_alone) declare_and_open();
+}
+
+void Cluster::Assembly::declare_and_open() {
+  StartupService service(loop, *router);
+  hooks_.declare(service);
+  loop.run([this] {
+    router->open();
+    update_status();
+  });
 }
 
 void Cluster::Assembly::stop() {
@@ -249,10 +273,21 @@ void Cluster::Assembly::stop() {
   startup_ = {};
   if (started) commands->stop();
   if (started && pools) pools->close();
-  if (started && ring) announce_stop_if_empty();
+  if (started && ring && !group->has_left()) announce_stop_if_empty();
   // Gives the last answers time to reach the link.
   if (started) loop.run([this] { forwarder->channel().flush(loop.now()); });
   loop.stop();
+}
+
+void Cluster::Assembly::retire() {
+  const MonoTime deadline = loop.now() + 2s;
+  while (router->has_calls() && loop.now() < deadline) loop.pause(5ms);
+  loop.run([this] {
+    export_senders_.clear();
+    local.detach(own());
+    health.detach(own());
+    group->leave();
+  });
 }
 
 void Cluster::Assembly::finish_startup() {
@@ -263,9 +298,7 @@ void Cluster::Assembly::finish_startup() {
       if (is_delayed && tables && hooks_.embedded != nullptr) admit_embedded_queues();
       if (awaits_database()) await_database();
       if (tables && hooks_.embedded != nullptr) PoolAdmin(*this).register_embedded_store();
-      StartupService service(loop, *router);
-      hooks_.declare(service);
-      return loop.post([this] { router->open(); });
+      return declare_and_open();
     } catch (const Interrupted&) {
       return;
     } catch (const std::exception& error) {
@@ -361,6 +394,19 @@ void Cluster::Assembly::announce() {
                                has_disk ? node_->identity().store.to_string() : "", is_temporary_});
 }
 
+// A gateway that knew nothing of them would create their names again.
+void Cluster::Assembly::announce_absent_queues() {
+  constexpr std::size_t names_per_notice = 1000;
+  for (const PartitionId& id : ring->partitions()) {
+    if (id == own() || dispatcher->is_available(id)) continue;
+    const auto names =
+        *ring->known_queues(id) | std::views::values | std::ranges::to<std::vector>();
+    for (const auto part : names | std::views::chunk(names_per_notice))
+      group->publish(
+          AbsentQueuesNotice{id.pool, {part.begin(), part.end()}, ring->has_heard(id.pool)});
+  }
+}
+
 // If the notice is late or lost, the others treat the stop like a crash.
 void Cluster::Assembly::announce_stop_if_empty() {
   const auto done = std::make_shared<std::promise<void>>();
@@ -391,13 +437,18 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (const auto* removal = std::get_if<RemovalNotice>(&notice)) ring->remove(removal->pool);
   if (const auto* forget = std::get_if<ForgetNotice>(&notice))
     ring->forget_lost_queues(forget->pool);
+  if (const auto* absent = std::get_if<AbsentQueuesNotice>(&notice))
+    ring->learn(absent->pool, absent->names, absent->is_firsthand);
   const auto* other = std::get_if<GatewayNotice>(&notice);
   if (other == nullptr) return;
   forwarder->channel().watch(other->gateway, loop.now());
   const bool is_returning =
       ring->known_queues(placement::embedded_partition(other->gateway.peer.name)) != nullptr;
   if (!ring->announced(other->gateway, other->version, other->store, other->is_temporary)) return;
+  update_status();
   announce();
+  announce_absent_queues();
+  loop.after(5s, [this] { announce_absent_queues(); });  // one may have gone unnoticed just now
   // A gateway that returns has missed the departures during its absence.
   if (auto gone = ring->forgotten(); is_returning && !gone.empty())
     group->publish(EmptyPoolsNotice{std::move(gone)});
@@ -429,6 +480,7 @@ void Cluster::Assembly::update_status() {
 
   const std::lock_guard lock(mutex_);
   router->set_problem(problem);
+  has_only_own_store = ring && all.size() == 1 && problem.empty();
   facts_.startup_error = problem == startup_problem_ ? startup_error_ : "";
   facts_.problem = std::move(problem);
   facts_.pools = std::move(pool_facts);
@@ -492,6 +544,7 @@ Cluster::~Cluster() { stop(); }
 
 void Cluster::start(ClusterHooks hooks) { assembly_->start(std::move(hooks)); }
 void Cluster::stop() { assembly_->stop(); }
+void Cluster::retire() { assembly_->retire(); }
 
 void Cluster::call(queue::Caller caller, queue::Action action,
                    std::shared_ptr<gateway::Call> call) {
@@ -515,6 +568,7 @@ std::string Cluster::problem() const { return assembly_->router->problem(); }
 std::vector<Counter> Cluster::counters() const { return assembly_->counters(); }
 node::GatewayFacts Cluster::facts() const { return assembly_->facts(); }
 bool Cluster::awaits_database() const { return assembly_->awaits_database(); }
+bool Cluster::has_only_own_store() const { return assembly_->has_only_own_store; }
 DefinitionCopies* Cluster::definition_copies() const { return assembly_->definition_copies; }
 
 }  // namespace canopy::routing

@@ -29,7 +29,17 @@ enum class IfAway : std::uint8_t { fail, wait };
 
 class DefinitionCopies;
 
+// The parameters of the command "attach". They add to the gateway's StorageOptions.
+struct AttachRequest {
+  std::string url;
+  std::uint32_t partitions = 0;
+  bool allow_unreplicated = false;
+};
+// Blocks until the gateway uses the database. Throws if it cannot.
+using Attach = std::function<void(const AttachRequest&)>;
+
 struct ClusterHooks {
+  Attach attach;
   // Opens a partition in PostgreSQL, on a thread that also releases the result. May throw.
   std::function<std::shared_ptr<node::Partition>(const std::string& pool, std::uint64_t epoch,
                                                  OpenStore open, RoomProblem room,
@@ -60,6 +70,9 @@ class Cluster final : public gateway::Service {
   void start(ClusterHooks hooks);
   // Hands the partitions over. Later calls are accepted, but never answered.
   void stop();
+  // Makes way for a cluster with a database: finishes the calls that it has, leaves the other
+  // gateways, and lets go of the embedded store.
+  void retire();
 
   void call(queue::Caller caller, queue::Action action,
             std::shared_ptr<gateway::Call> call) override;
@@ -71,6 +84,8 @@ class Cluster final : public gateway::Service {
   // Those about readiness, pools and twins.
   node::GatewayFacts facts() const;
   bool awaits_database() const;
+  // Whether the cluster is ready, and has no store but this gateway's embedded one.
+  bool has_only_own_store() const;
   // Null without PostgreSQL, and until the database has been found.
   DefinitionCopies* definition_copies() const;
 

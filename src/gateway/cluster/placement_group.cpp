@@ -25,7 +25,13 @@ PlacementGroup::PlacementGroup(Loop& loop, detail::NodeRef node, std::string sec
   loop_.post([this] { join(); });
 }
 
+void PlacementGroup::leave() {
+  has_left_ = true;
+  subscription_ = {};
+}
+
 void PlacementGroup::join() {
+  if (has_left_) return;
   JoinOptions options;
   options.flow = FlowPolicy::drop;
   options.accept_anycast = false;

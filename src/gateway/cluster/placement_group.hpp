@@ -6,6 +6,7 @@
 
 #include "storage/dispatch/loop.hpp"
 #include "storage/dispatch/request.hpp"
+#include "storage/queue/format/partition_ops.hpp"
 
 namespace canopy::routing {
 
@@ -37,8 +38,14 @@ struct EmptyPoolsNotice {
 struct DrainNotice {
   std::string pool;
 };
+// Some of the queues of a gateway that is away, for those that were away when it had them.
+struct AbsentQueuesNotice {
+  std::string pool;
+  std::vector<queue::op::NameInfo> names;
+  bool is_firsthand = false;  // the sender's process has heard that gateway
+};
 using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice, ForgetNotice, EmptyStopNotice,
-                            EmptyPoolsNotice, DrainNotice>;
+                            EmptyPoolsNotice, DrainNotice, AbsentQueuesNotice>;
 
 class PlacementGroup {
  public:
@@ -46,6 +53,8 @@ class PlacementGroup {
                  std::function<void(const Notice&)> heard, Loop::Task joined);
 
   void publish(const Notice& notice);
+  void leave();
+  bool has_left() const { return has_left_; }
   // Why this gateway is not a member; empty if it is.
   const std::string& problem() const { return problem_; }
   std::uint64_t rejected() const { return rejected_; }
@@ -64,6 +73,7 @@ class PlacementGroup {
   Subscription subscription_;
   std::string problem_ = "the gateway has not joined the ring yet";
   std::uint64_t rejected_ = 0;
+  std::atomic<bool> has_left_ = false;
 };
 
 }  // namespace canopy::routing

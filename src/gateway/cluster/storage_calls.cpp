@@ -1,14 +1,9 @@
 #include "gateway/cluster/storage_calls.hpp"
 
-#include <future>
-
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "gateway/cluster/cluster.hpp"
-#include "gateway/cluster/command_parameters.hpp"
-#include "gateway/cluster/storage_commands.hpp"
-#include "io/signal_guard.hpp"
 #include "storage/dispatch/request.hpp"
 #include "storage/queue/api/shard_name.hpp"
 
@@ -18,8 +13,7 @@ namespace {
 
 class LocalStorage final : public Extension {
  public:
-  LocalStorage(gateway::Service& local, std::string peer, Attach attach)
-      : local_(local), peer_(std::move(peer)), attach_(std::move(attach)) {}
+  LocalStorage(gateway::Service& local, std::string peer) : local_(local), peer_(std::move(peer)) {}
 
   void call(queue::Caller caller, queue::ExtensionCall request,
             std::shared_ptr<gateway::Call> call) override {
@@ -30,7 +24,6 @@ class LocalStorage final : public Extension {
                              {"epoch", 0},   {"queues", nullptr}, {"bytes", nullptr}};
     const json::object parameters = json::parse(request.body.view()).as_object();
     const json::value& command = parameters.at("command");
-    if (command == "attach") return start_attach(parameters, call);
     if (command == "ls") {
       const json::object info{{"name", pool}, {"url", ""},       {"weight", 0},
                               {"zone", ""},   {"partitions", 1}, {"problem", ""}};
@@ -43,8 +36,7 @@ class LocalStorage final : public Extension {
     if (command != "where")
       return call->done(queue::Error{
           queue::ErrorCode::unsupported_operation,
-          "This gateway's queues are local. Connect it to PostgreSQL first, with `canopy storage "
-          "attach URL`, or start it with --storage URL or --queue-scope ring."});
+          "This gateway's queues are local. Restart it with --queue-scope ring or --storage URL."});
     json::object report = place;
     report["queue"] = request.queue.name;
     report["shards"] = json::array(1, place);
@@ -56,31 +48,8 @@ class LocalStorage final : public Extension {
   }
 
  private:
-  void start_attach(const boost::json::object& parameters,
-                    const std::shared_ptr<gateway::Call>& call) {
-    if (busy_.exchange(true))
-      return call->done(queue::unavailable_because("a database is being attached"));
-    const auto attach = [this, parameters] {
-      attach_({routing::url_member(parameters),
-               routing::number_member(parameters, "partitions", routing::pool_partitions_max, 0),
-               routing::flag_member(parameters, "allow_unreplicated")});
-      return routing::attached_reply(peer_);
-    };
-    const std::lock_guard lock(mutex_);
-    const SignalGuard guard;
-    attaching_ = std::async(std::launch::async, [this, attach, call] {
-      queue::Outcome outcome = routing::or_failure(attach);
-      busy_ = false;
-      call->done(std::move(outcome));
-    });
-  }
-
   gateway::Service& local_;
   const std::string peer_;
-  const Attach attach_;
-  std::atomic<bool> busy_ = false;
-  std::mutex mutex_;
-  std::future<void> attaching_;
 };
 
 }  // namespace
@@ -100,9 +69,8 @@ boost::system::result<queue::Action, queue::Error> storage_call(std::string_view
                                             queue::buffer_from(boost::json::serialize(body))});
 }
 
-std::unique_ptr<Extension> make_local_storage(gateway::Service& local, const std::string& peer,
-                                              Attach attach) {
-  return std::make_unique<LocalStorage>(local, peer, std::move(attach));
+std::unique_ptr<Extension> make_local_storage(gateway::Service& local, const std::string& peer) {
+  return std::make_unique<LocalStorage>(local, peer);
 }
 
 }  // namespace canopy::node

@@ -12,18 +12,7 @@ boost::system::result<queue::Action, queue::Error> storage_call(std::string_view
                                                                 std::string_view parameters,
                                                                 const gateway::Place& place);
 
-// The parameters of the command "attach". They add to the gateway's StorageOptions.
-struct AttachRequest {
-  std::string url;
-  std::uint32_t partitions = 0;
-  bool allow_unreplicated = false;
-};
-// Blocks until the gateway uses the database. Throws if it cannot.
-using Attach = std::function<void(const AttachRequest&)>;
-
-// Answers storage commands on a gateway whose queues are local. It calls `attach` on a thread of
-// its own.
-std::unique_ptr<Extension> make_local_storage(gateway::Service& local, const std::string& peer,
-                                              Attach attach);
+// Answers storage commands on a gateway whose queues are local.
+std::unique_ptr<Extension> make_local_storage(gateway::Service& local, const std::string& peer);
 
 }  // namespace canopy::node

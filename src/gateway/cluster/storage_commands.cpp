@@ -46,7 +46,7 @@ Outcome StorageCommands::execute(const queue::ExtensionCall& request) {
   const std::string command = text_member(parameters, "command");
   if (command == "ls") return json_reply(report_storage(parts_));
   if (command == "where") return json_reply(report_queue(parts_, request.queue));
-  if (command == "attach") return repeat_attach(url_member(parameters));
+  if (command == "attach") return attach(parameters);
   if (command == "job") return report_job(number_member(parameters, "job", UINT32_MAX));
   if (command == "forget-empty") {
     admin_.forget_empty(text_member(parameters, "pool"));
@@ -55,21 +55,17 @@ Outcome StorageCommands::execute(const queue::ExtensionCall& request) {
   return start_job(plan(command, request.queue, parameters));
 }
 
-// The command is meant for gateways with local queues, and repeating it succeeds.
-Outcome StorageCommands::repeat_attach(const std::string& url) const {
+// Repeating the command succeeds.
+Outcome StorageCommands::attach(const json::object& parameters) const {
+  const std::string url = url_member(parameters);
   if (!parts_.pools)
-    throw CommandFailed(
-        "A gateway with --queue-scope ring cannot attach a database while it runs. Restart the "
-        "gateways with --storage URL.");
-  if (parts_.pools->first().url != url)
+    attach_({url, number_member(parameters, "partitions", pool_partitions_max, 0),
+             flag_member(parameters, "allow_unreplicated")});
+  else if (parts_.pools->first().url != url)
     throw CommandFailed(
         "This gateway already uses another database. Add further ones with `canopy storage add`.");
-  return attached_reply(parts_.self.peer.name);
-}
-
-Outcome attached_reply(const std::string& peer) {
-  return json_reply(
-      {{"pool", placement::first_pool}, {"embedded", placement::embedded_partition(peer).pool}});
+  return json_reply({{"pool", placement::first_pool},
+                     {"embedded", placement::embedded_partition(parts_.self.peer.name).pool}});
 }
 
 StorageCommands::Work StorageCommands::plan(const std::string& command, const QueueName& name,

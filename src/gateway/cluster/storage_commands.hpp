@@ -6,16 +6,15 @@
 
 #include <boost/json/object.hpp>
 
+#include "gateway/cluster/cluster.hpp"
 #include "gateway/cluster/pool_admin.hpp"
 
 namespace canopy::routing {
 
-// The result of the command "attach" on the named gateway.
-Outcome attached_reply(const std::string& peer);
-
 class StorageCommands {
  public:
-  explicit StorageCommands(ClusterParts& parts) : parts_(parts), admin_(parts) {}
+  StorageCommands(ClusterParts& parts, Attach attach)
+      : parts_(parts), attach_(std::move(attach)), admin_(parts) {}
 
   // The body is an object with the member "command".
   void call(const queue::ExtensionCall& request, const std::shared_ptr<gateway::Call>& call);
@@ -35,13 +34,14 @@ class StorageCommands {
   };
 
   Outcome execute(const queue::ExtensionCall& request);
-  Outcome repeat_attach(const std::string& url) const;
+  Outcome attach(const boost::json::object& parameters) const;
   Work plan(const std::string& command, const QueueName& name,
             const boost::json::object& parameters);
   Outcome start_job(Work work);
   Outcome report_job(std::uint64_t id);
 
   ClusterParts& parts_;
+  const Attach attach_;
   PoolAdmin admin_;
   std::atomic<unsigned> waiting_ = 0;
   std::mutex mutex_;

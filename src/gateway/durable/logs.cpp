@@ -56,6 +56,10 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
   durable::Call call;
   if (!durable::parse(request.body.view(), call))
     return done(to_outcome(durable::failure(errc::protocol)));
+  if (call.reader() != 0 && !leases_.admit(request.queue.name, call, partition_.now()))
+    return done(to_outcome(durable::failure(errc::conflict, ErrorCause::consumer_in_use)));
+  if (call.kind() == Call::RENEW_LEASE || call.kind() == Call::RELEASE_LEASE)
+    return done(to_outcome({}));
   if (call.kind() == durable::Call::READ || call.kind() == durable::Call::SEEK) {
     queue::ReadRecords read = records_to_read(call);
     read.queue = request.queue;
@@ -201,7 +205,7 @@ void Logs::prepare_ids(Lane& lane) {
   batch.transaction->use_ids(cached.index);
   const durable::Head& head = batch.transaction->head();
   cached.index.set_first_position(head.first());
-  if (cached.index.agrees_with(lane.number, head)) return prepare_names(lane);
+  if (cached.index.agrees_with(lane.number, head)) return prepare_repeats(lane);
   cached.index.reset(lane.number, head);
   read_ids(lane, ids_key(0, 0));
 }
@@ -225,7 +229,29 @@ void Logs::on_ids(Lane& lane, queue::Result& result) {
   }
   if (!page.next.empty()) return read_ids(lane, page.next);
   index.finish_loading();
-  prepare_names(lane);
+  prepare_repeats(lane);
+}
+
+void Logs::prepare_repeats(Lane& lane) {
+  Batch& batch = lane.batches.front();
+  for (const Call& call : batch.calls)
+    for (const Chunk& chunk : call.chunks())
+      batch.transaction->originals().expect_repeats(chunk, ids_.at(lane.name).index,
+                                                    batch.transaction->head().first());
+  read_repeated(lane);
+}
+
+void Logs::read_repeated(Lane& lane) {
+  auto read = lane.batches.front().transaction->originals().next_read();
+  if (!read) return prepare_names(lane);
+  read->queue = lane.name;
+  read->number = lane.number;
+  run(lane, std::move(*read), &Logs::on_repeated);
+}
+
+void Logs::on_repeated(Lane& lane, queue::Result& result) {
+  lane.batches.front().transaction->originals().take(get<queue::Records>(result).records);
+  read_repeated(lane);
 }
 
 void Logs::prepare_names(Lane& lane) {

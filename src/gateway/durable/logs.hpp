@@ -6,6 +6,7 @@
 #include <deque>
 
 #include "gateway/durable/chunk_times.hpp"
+#include "gateway/durable/consumer_leases.hpp"
 #include "gateway/durable/transaction.hpp"
 
 namespace canopy::durable {
@@ -66,6 +67,9 @@ class Logs : public std::enable_shared_from_this<Logs> {
   void prepare_ids(Lane& lane);
   void read_ids(Lane& lane, const std::string& first);
   void on_ids(Lane& lane, queue::Result& result);
+  void prepare_repeats(Lane& lane);
+  void read_repeated(Lane& lane);
+  void on_repeated(Lane& lane, queue::Result& result);
   void prepare_names(Lane& lane);
   void read_names(Lane& lane);
   void on_names(Lane& lane, queue::Result& result);
@@ -86,6 +90,7 @@ class Logs : public std::enable_shared_from_this<Logs> {
   };
   std::map<queue::QueueName, Cached<PublishIds>> ids_;
   std::map<queue::QueueName, Cached<LastPositions>> names_;
+  ConsumerLeases leases_;
   std::uint64_t no_renaming_until_ = 0;
   std::uint64_t ids_swept_at_ = 0;
 };

@@ -126,12 +126,18 @@ PublishIds::Found PublishIds::find_numbers(const wire::IdHash& series, std::uint
   return {count, 0};
 }
 
+PublishIds::Found PublishIds::find(const durable::Chunk& chunk, std::uint32_t index) const {
+  if (chunk.first_number() == 0) return {1, position_of(wire::id_at(chunk.ids(), index))};
+  return find_numbers(wire::id_at(chunk.ids(), 0), chunk.first_number() + index,
+                      chunk.count() - index);
+}
+
 PublishIds::Found PublishIds::find_or_add(const durable::Chunk& chunk, std::uint32_t index,
                                           std::uint64_t position) {
   const std::uint32_t left = chunk.count() - index;
   if (chunk.first_number() != 0) {
     const std::uint64_t number = chunk.first_number() + index;
-    const Found found = find_numbers(wire::id_at(chunk.ids(), 0), number, left);
+    const Found found = find(chunk, index);
     if (found.position == 0) add(newer_, chunk.ids(), number, {found.count, position});
     update_budget();
     return found;

@@ -68,6 +68,8 @@ class PublishIds {
   // 0 if the id is unknown.
   std::uint64_t position_of(const wire::IdHash& id) const;
 
+  // Looks up the message at `index`, and in a series also those that form one run with it.
+  Found find(const durable::Chunk& chunk, std::uint32_t index) const;
   // Looks up the messages from `index` on, as far as they form one run. Those that are new are
   // remembered at the positions from `position` on.
   Found find_or_add(const durable::Chunk& chunk, std::uint32_t index, std::uint64_t position);

@@ -303,7 +303,8 @@ errc Transaction::check_condition(const Call& call, Answer& answer) const {
     answer.set_position(actual);
     return errc::conflict;
   };
-  if (condition.unsupported()) return refuse(ErrorCause::unchecked_condition, 0);
+  if (condition.unsupported() != 0)
+    return refuse(ErrorCause::unchecked_condition, condition.unsupported());
   if (!condition.log().empty() && condition.log() != call.name())
     return refuse(ErrorCause::wrong_log, 0);
   // A repeat is acknowledged, although the first message has made its condition false.
@@ -343,13 +344,16 @@ void Transaction::add_new_messages(Call& call, Answer& answer) {
         call.has_condition() && ids_->position_of(wire::id_at(chunk.ids(), 0)) != 0;
     if (!std::exchange(renewed, true) && !is_exempt) renew_ids(answer);
     Buffer batch;
+    std::vector<std::size_t> digests;
     for (std::uint32_t index = 0; index < chunk.count();) {
-      const auto [count, earlier] = ids_->find_or_add(chunk, index, head_.last() + 1);
+      auto [count, earlier] = ids_->find_or_add(chunk, index, head_.last() + 1);
       if (earlier != 0) {
-        durable::Repeat& repeat = *answer.add_repeats();
+        if (digests.empty()) digests = digests_of(chunk);
+        durable::Repeat repeat;
         repeat.set_index(offset - chunk.count() + index);
         repeat.set_count(count);
         repeat.set_position(earlier);
+        count = add_repeats(chunk, std::span(digests).subspan(index), std::move(repeat), answer);
       } else {
         note_ids(record, chunk, index, count, head_.last() + 1);
         if (count != chunk.count() && batch.empty()) batch = Buffer::copy_of(chunk.batch());
@@ -369,6 +373,28 @@ void Transaction::add_new_messages(Call& call, Answer& answer) {
   }
   changes_.push_back(
       {ids_key(head_.ids().generation(), head_.ids().last_position()), record.SerializeAsString()});
+}
+
+// Answers the messages of `repeat`, with which `digests` begins. Returns how many it has answered.
+// That is the rest of the chunk if a series differs from its original, or two imports would mix.
+std::uint32_t Transaction::add_repeats(const durable::Chunk& chunk,
+                                       std::span<const std::size_t> digests, durable::Repeat repeat,
+                                       Answer& answer) {
+  std::uint32_t same = 0;
+  while (same < repeat.count() &&
+         !originals_.differs(repeat.position() + same, digests[same], changes_))
+    ++same;
+  const bool is_series = chunk.first_number() != 0;
+  const bool is_whole = same == repeat.count();
+  repeat.set_count(same);
+  if (same != 0) *answer.add_repeats() = repeat;
+  if (is_whole) return same;
+  repeat.set_index(repeat.index() + same);
+  repeat.set_count(is_series ? static_cast<std::uint32_t>(digests.size()) - same : 1);
+  repeat.set_position(is_series ? 0 : repeat.position() + same);
+  repeat.set_is_refused(true);
+  *answer.add_repeats() = repeat;
+  return same + repeat.count();
 }
 
 // A generation is dropped only once its successor is full, or as old as the window.

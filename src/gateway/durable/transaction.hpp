@@ -6,6 +6,7 @@
 
 #include "gateway/durable/last_positions.hpp"
 #include "gateway/durable/layout.hpp"
+#include "gateway/durable/originals.hpp"
 #include "gateway/durable/publish_ids.hpp"
 #include "storage/queue/format/clock_record.hpp"
 
@@ -38,6 +39,8 @@ class Transaction {
   const durable::Head& head() const { return head_; }
   // Needed for appends with publish ids. The index must agree with head().
   void use_ids(PublishIds& ids) { ids_ = &ids; }
+  // Such appends also need the messages that they repeat.
+  Originals& originals() { return originals_; }
   // Needed for conditions about a name. The index must have reached the end of head().
   void use_names(const LastPositions& names) { names_ = &names; }
   // Forgets the publish ids of a log that has had none for long. Call it before apply().
@@ -64,6 +67,8 @@ class Transaction {
   errc check_condition(const durable::Call& call, durable::Answer& answer) const;
   void add_chunk(durable::Chunk& chunk);
   void add_new_messages(durable::Call& call, durable::Answer& answer);
+  std::uint32_t add_repeats(const durable::Chunk& chunk, std::span<const std::size_t> digests,
+                            durable::Repeat repeat, durable::Answer& answer);
   void renew_ids(durable::Answer& answer);
   void expire_receipts();
   errc open(const durable::Call& call, durable::Answer& answer);
@@ -80,6 +85,7 @@ class Transaction {
   durable::Head head_;  // its epoch is 0 if there is no log
   std::vector<queue::RecordChange> changes_;
   PublishIds* ids_ = nullptr;
+  Originals originals_;
   const LastPositions* names_ = nullptr;
   std::map<std::string, std::uint64_t> added_names_;  // what this transaction adds to `names_`
   std::uint64_t purge_position_ = 0;                  // messages before it are removed

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <ctime>
+#include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/text_reader.hpp"
 #include "io/clock.hpp"
 #include "io/http/http_answer.hpp"
+#include "io/http/http_text.hpp"
 
 namespace canopy::net {
 
@@ -87,6 +90,17 @@ void HttpProtocol::on_tick(MonoTime now) {
   if (stage_ != Stage::responding) return refuse(408, "the request did not arrive in time");
   ++connection_->traffic().stalled;
   connection_->close();
+}
+
+std::string_view HttpProtocol::refused_origin() const {
+  constexpr std::string_view name = "origin:";
+  const std::string_view input = connection_->input();
+  for (const auto part : std::views::split(input.substr(0, input.find("\r\n\r\n")), '\n')) {
+    const std::string_view line(part);
+    if (gateway::equal_ignoring_case(line.substr(0, name.size()), name))
+      return trim_blanks(line.substr(name.size(), line.find('\r') - name.size()));
+  }
+  return {};
 }
 
 void HttpProtocol::refuse(unsigned status, const std::string& reason) {

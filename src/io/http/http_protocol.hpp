@@ -38,6 +38,8 @@ class HttpProtocol : public Protocol {
   // and otherwise the parser's.
   virtual void on_refusal(unsigned status, const std::string& reason) = 0;
 
+  // During on_refusal(): the Origin header, if it is among the bytes that have arrived.
+  std::string_view refused_origin() const;
   // Frees the request and keeps reading, so that a client that disconnects is noticed.
   void release_request();
   void add_header_lines(std::string_view lines) { headers_ += lines; }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <net/if.h>
 #include <optional>
+#include <ranges>
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -162,14 +163,26 @@ std::optional<std::string> replacement_address(const std::vector<std::string>& c
   const auto is_current = [&](const std::string& host) {
     return std::ranges::count(current, format_endpoint({host, listening.port})) != 0;
   };
-  // An interface keeps its address while its cable is pulled.
   const std::vector<std::string> held = usable_addresses(wildcard, 0);
-  if (held.empty() || std::ranges::any_of(held, is_current)) return std::nullopt;
   std::vector<std::string> hosts = routed_addresses(wildcard, seeds);
   // A bridge for containers must not stand in for the interface that leads to the seeds.
   if (hosts.empty() && seeds.empty()) hosts = usable_addresses(wildcard, IFF_RUNNING);
-  if (hosts.empty() || std::ranges::any_of(hosts, is_current)) return std::nullopt;
-  return hosts.front();
+  if (held.empty() || hosts.empty()) return std::nullopt;
+  // An interface keeps its address while its cable is pulled.
+  if (std::ranges::none_of(held, is_current)) return hosts.front();
+  // A host that keeps its IPv6 address may still have lost the IPv4 one, or the other way round.
+  for (const std::string& host : hosts) {
+    const auto is_same_family = [&](const std::string& other) {
+      return other.contains(':') == host.contains(':');
+    };
+    const auto is_advertised = [&](const std::string& address) {
+      return address.starts_with('[') == host.contains(':');
+    };
+    if (std::ranges::any_of(current, is_advertised) &&
+        std::ranges::none_of(held | std::views::filter(is_same_family), is_current))
+      return host;
+  }
+  return std::nullopt;
 }
 
 Endpoint reachable_address(const Endpoint& listening, const std::vector<std::string>& advertised) {

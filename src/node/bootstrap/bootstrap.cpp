@@ -241,7 +241,16 @@ std::set<std::string> Bootstrap::missing_names() {
 }
 
 scribe::RingStanding Bootstrap::standing() {
-  scribe::RingStanding standing{missing_neighbors(), pastry_.lasting_leaves().size()};
+  std::set<std::string> silent = missing_names();
+  scribe::RingStanding standing{silent.size(), pastry_.lasting_leaves().size()};
+  for (const GonePeer& gone : life_.gone().list(net::mono_now()))
+    if (gone.ended) silent.erase(gone.peer.name);
+  Id lowest = self().id;
+  for (const pastry::Leaf& leaf : pastry_.lasting_leaves().all())
+    lowest = std::min(lowest, leaf.id);
+  standing.silent = silent.size();
+  standing.lacks_lowest_id = std::ranges::any_of(
+      silent, [&](const std::string& name) { return Id::hash_of(name) < lowest; });
   if (!has_met_majority_ && pastry_.active()) has_met_majority_ = meets_majority(standing);
   standing.has_met_majority = has_met_majority_;
   const bool is_stale = pastry_.active() && standing.rights_may_be_stale();

@@ -38,8 +38,11 @@ bool NeighborWatch::update() {
     for (const pastry::Leaf& leaf : leaves)
       if (!is_transient(peers_[leaf.peer])) lasting.insert(peers_.id(leaf.peer));
     gone_.set_neighbors(std::move(lasting), pastry_.leaf_set().full(), net::mono_now());
-    for (const PeerRef peer : before)
-      if (!pastry_.leaf_set().contains(peer)) removed(peers_[peer]);
+    for (const PeerRef peer : before) {
+      if (pastry_.leaf_set().contains(peer)) continue;
+      removed(peers_[peer]);
+      gone_.set_ended(peers_.id(peer), pastry_.link_status(peer).refused);
+    }
     for (const pastry::Leaf& leaf : leaves) {
       neighbors_.push_back(leaf.peer);
       if (std::ranges::count(before, leaf.peer) == 0) added(peers_[leaf.peer]);

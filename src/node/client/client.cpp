@@ -34,13 +34,9 @@ RequestResult replies_in(const Calls::Answers& answers) {
   return result;
 }
 
-// As JoinOptions::flow describes. Unset selects the daemon's default.
+// Unset selects the daemon's default.
 std::optional<FlowPolicy> flow_of(const JoinOptions& options, FlowPolicy of_node) {
   if (options.flow) return options.flow;
-  const JoinOptions usual;
-  const bool is_small = options.queue_messages_max < usual.queue_messages_max ||
-                        options.queue_bytes_max < usual.queue_bytes_max || options.shared_room;
-  if (is_small && options.queue_group.empty()) return FlowPolicy::drop;
   return of_node == FlowPolicy::automatic ? std::nullopt : std::optional(of_node);
 }
 

@@ -50,7 +50,9 @@ class FeedQueue final : public node::SharedQueue {
   void set_confirmation(Confirmation kind) noexcept { confirmation_ = kind; }
   Confirmation confirmation() const noexcept { return confirmation_; }
   void confirm(std::uint64_t number);
-  // Call it before leave() with the unconfirmed jobs, of which the daemon may have no copies.
+  // Call it before leave() with the unconfirmed jobs, of which the daemon may have no copies. The
+  // client itself sends one with the number `changed_job` to the others, and its original is done.
+  static constexpr std::uint64_t changed_job = 0;
   void abandon(NumberedJobs jobs);
   NumberedJobs take_abandoned();
 

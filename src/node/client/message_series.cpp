@@ -38,7 +38,8 @@ MessageSeries::MessageSeries(Client& client, Terms terms, Events& events)
 }
 
 bool MessageSeries::may_send(std::size_t gathered) const {
-  return !stopped_ && !retry_delay_ && window_.has_room(backlog_.messages_in_flight() + gathered);
+  return !stopped_ && !retry_delay_ && !awaits_comparison() &&
+         window_.has_room(backlog_.messages_in_flight() + gathered);
 }
 
 bool MessageSeries::has_room(std::size_t gathered) const {
@@ -48,7 +49,8 @@ bool MessageSeries::has_room(std::size_t gathered) const {
 void MessageSeries::add(const wire::Batch& batch) {
   const std::uint64_t number = added_ + 1;
   added_ += batch.count;
-  if (stopped_ || retry_delay_ || backlog_.has_waiting()) return backlog_.hold(number, batch);
+  if (stopped_ || retry_delay_ || awaits_comparison() || backlog_.has_waiting())
+    return backlog_.hold(number, batch);
   if (is_idle()) refusals_end_at_ = net::mono_now() + terms_.refusal_time_max;
   throttled_ = false;
   send(number, batch);
@@ -95,9 +97,10 @@ void MessageSeries::settle(const Flight& flight, std::uint64_t number,
     no_member_ = {};
     has_stored_ |= outcome.first.persisted;
     had_recipient_ = true;
+    terms_.may_repeat &= outcome.first.duplicate;
     note_progress();
   }
-  if (events_.on_outcome(number, outcome, backlog_) == Verdict::stop) stopped_ = true;
+  if (events_.on_outcome(number, outcome) == Verdict::stop) stopped_ = true;
   backlog_.settle(number, outcome.count);
   if (breaks_chain && !retry_delay_) retry_delay_ = Duration();
   const bool is_discarded = outcome.error == errc::no_such_group && !terms_.subscriber_wait;

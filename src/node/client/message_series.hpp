@@ -19,16 +19,18 @@ class MessageSeries : public std::enable_shared_from_this<MessageSeries> {
     // How long messages wait for subscribers that have gone. Unset: they fail at once.
     std::optional<Duration> subscriber_wait = {};
     bool is_feed = false;  // see outlives_subscribers()
+    // An earlier series may have had the same id. Batches are then sent one at a time until a
+    // message is new, so that nothing is stored behind one that the log refuses as different.
+    bool may_repeat = false;
   };
 
   enum class Verdict : std::uint8_t { go_on, stop };
 
   class Events {
    public:
-    // The final outcome of `outcome.count` messages from `number` on. They are still in `sent`.
+    // The final outcome of `outcome.count` messages from `number` on.
     // After Verdict::stop, nothing more is sent, but further outcomes follow.
-    virtual Verdict on_outcome(std::uint64_t number, const node::BatchOutcome& outcome,
-                               const PublishBacklog& sent) = 0;
+    virtual Verdict on_outcome(std::uint64_t number, const node::BatchOutcome& outcome) = 0;
     // These messages may have been delivered, whatever their outcome will be.
     virtual void on_unconfirmed(std::uint64_t number, std::uint32_t count) = 0;
     virtual void on_room() = 0;
@@ -42,11 +44,7 @@ class MessageSeries : public std::enable_shared_from_this<MessageSeries> {
   // Whether to add more, if the caller already has `gathered` messages for its next batch.
   bool has_room(std::size_t gathered) const;
   void add(const wire::Batch& batch);
-  // Calls Events::on_room() soon if there is room.
-  void resume();
 
-  // Whether the client has none of its messages.
-  bool is_idle() const noexcept { return backlog_.batches_in_flight() == 0; }
   bool is_settled() const noexcept { return is_idle() && (stopped_ || !backlog_.has_waiting()); }
   // Stops, and calls `unsent` with each run of messages that has been waiting to be sent again.
   void abandon(const std::function<void(std::uint64_t number, std::uint32_t count)>& unsent);
@@ -61,6 +59,9 @@ class MessageSeries : public std::enable_shared_from_this<MessageSeries> {
  private:
   struct Flight;
 
+  // Whether the client has none of its messages.
+  bool is_idle() const noexcept { return backlog_.batches_in_flight() == 0; }
+  bool awaits_comparison() const noexcept { return terms_.may_repeat && !is_idle(); }
   bool may_send(std::size_t gathered = 0) const;
   void send(std::uint64_t number, const wire::Batch& batch);
   void on_outcome(Flight& flight, node::BatchOutcome& outcome);
@@ -68,6 +69,7 @@ class MessageSeries : public std::enable_shared_from_this<MessageSeries> {
   bool plan_retry(error_code error);
   bool awaits_subscribers(error_code error);
   void note_progress();
+  void resume();
   void go_on();
 
   Client& client_;

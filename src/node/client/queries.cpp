@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "node/client/connection/reconnecting.hpp"
 #include "node/client/verb_results.hpp"
@@ -133,7 +134,9 @@ void create(Client& client, const GroupName& group, GroupMode mode, Done<> done)
 
 void create_with(Client& client, const GroupName& group, const CreateOptions& options,
                  Done<CreateResult> done) {
-  if (!fits(options.access) || options.retention.age.count() < 0) return done->fail(errc::limit);
+  if (!fits(options.access))
+    return done->fail(explained(errc::limit, ErrorCause::too_many_entries));
+  if (options.retention.age.count() < 0) return done->fail(errc::limit);
   const auto read = std::bind_front(creation_in, options);
   start_call(client, create_query(group, options), done,
              [done, read](error_code error, const Calls::Answers& answers) {
@@ -154,7 +157,7 @@ void access_with(Client& client, const GroupName& group, const std::string& secr
 
 void set_access(Client& client, const GroupName& group, std::uint64_t version,
                 const AccessList& list, const std::string& secret, Done<GroupDefinition> done) {
-  if (!fits(list)) return done->fail(errc::limit);
+  if (!fits(list)) return done->fail(explained(errc::limit, ErrorCause::too_many_entries));
   json::object change = grants_of(list);
   change["version"] = std::to_string(version);
   call(client, {"set-access", Effect::once, &group, secret, std::move(change)}, done,

@@ -20,6 +20,17 @@ constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
 // With more running jobs than this, later ones are confirmed only after the earlier ones.
 constexpr int unfinished_listed_max = 4096;
 
+// The daemon keeps a replay's consumer until the subscriber has got through the queue.
+void release_consumer_when_finished(Uplink& uplink, std::uint64_t join,
+                                    const std::weak_ptr<FeedQueue>& weak) {
+  if (const auto queue = weak.lock(); queue && !queue->is_finished())
+    uplink.timers().after(progress_interval, [&uplink, join, weak] {
+      release_consumer_when_finished(uplink, join, weak);
+    });
+  else if (uplink.is_online())
+    uplink.connection().release(join);
+}
+
 }  // namespace
 
 template <class Member>
@@ -163,6 +174,10 @@ void RemoteSubscription::on_interrupted() {
 void RemoteSubscription::on_answer(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
   if (work_.note(header) != 0 && terms_.jobs) terms_.jobs->has_had_jobs = true;
+  if (queue_ && !options_.consumer.empty() &&
+      (header.has_done() || (header.has_failure() && error_cause(error_of(header.failure())) ==
+                                                         ErrorCause::consumer_in_use)))
+    release_consumer_when_finished(uplink_, request_.id(), queue_);
   if (header.has_failure()) return on_failure(error_of(header.failure()));
   if (header.has_joined()) {
     on_joined(header);

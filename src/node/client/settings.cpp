@@ -66,8 +66,9 @@ std::vector<DaemonAddress> servers_of(const ClientOptions& options) {
     throw UsageError(fmt::format("give at most {} servers", servers_max));
   if (!options.token.empty() && !options.token_file.empty())
     throw UsageError("give either the server's token or its file");
-  if (options.silence_timeout < std::chrono::seconds(1) ||
-      options.silence_timeout > std::chrono::hours(1))
+  if (const auto silence = options.silence_timeout;
+      silence.count() != 0 &&
+      (silence < std::chrono::seconds(1) || silence > std::chrono::hours(1)))
     throw UsageError("the server's silence timeout must be between 1 s and 1 h");
   const std::string token = options.token.empty()
                                 ? read_server_token(options.token_file)

@@ -15,7 +15,7 @@ namespace canopy {
 std::optional<std::chrono::milliseconds> node::parse_age(std::string_view text) {
   if (text == "0") return std::chrono::milliseconds(0);
   const auto age = parse_duration(text);
-  if (!age || *age < std::chrono::milliseconds(1)) return std::nullopt;
+  if (!age || (age->count() != 0 && *age < std::chrono::milliseconds(1))) return std::nullopt;
   return std::chrono::duration_cast<std::chrono::milliseconds>(*age);
 }
 

@@ -17,7 +17,8 @@
 namespace canopy::node {
 namespace {
 
-PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& expected_name) {
+PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& expected_name,
+                          WallTime asked_at) {
   using Outcome = PeerFacts::Outcome;
   PeerFacts facts{.outcome = Outcome::refused, .error = answer.text};
   switch (answer.code) {
@@ -39,7 +40,8 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
   facts.software = answer.software;
   facts.settings = answer.settings;
   facts.disk_full = answer.disk_full;
-  facts.clock_offset = answer.time - net::wall_now();
+  // The peer has read its clock at some time during the check, so a delay is no offset.
+  facts.clock_offset = answer.time - std::min(std::max(answer.time, asked_at), net::wall_now());
   facts.certificate.expiry = answer.certificate_expiry;
   facts.certificate.margin = std::chrono::seconds(answer.certificate_margin_s);
   return facts;
@@ -74,13 +76,14 @@ SharedSettings Doctor::settings() const {
 
 void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
   const auto answer = std::make_shared<std::optional<wire::HelloReject>>();
-  auto ended = [this, answer, kind, name = peer.name, done = std::move(done)](
-                   boost::system::error_code error, PeerRef, std::string_view text) {
+  auto ended = [this, answer, kind, name = peer.name, asked_at = net::wall_now(),
+                done = std::move(done)](boost::system::error_code error, PeerRef,
+                                        std::string_view text) {
     if (*answer && (*answer)->code == wire::RejectCode::checked)
       for (const wire::Candidate& dead : (*answer)->candidates)
         gone_.forget(dead.id, net::mono_now() - std::chrono::milliseconds(dead.age_ms));
     if (*answer) {
-      PeerFacts answered = facts_of_answer(**answer, name);
+      PeerFacts answered = facts_of_answer(**answer, name, asked_at);
       if (kind == wire::Check::both_ways && answered.outcome == PeerFacts::Outcome::answered)
         dialled_(answered.error.empty());
       return done(std::move(answered), (*answer)->name);

@@ -5,7 +5,7 @@
 #include <cstddef>
 
 #include "base/time.hpp"
-#include "io/thread.hpp"
+#include "io/resources.hpp"
 #include "node/links/outbox.hpp"
 #include "overlay/wire/frame.hpp"
 

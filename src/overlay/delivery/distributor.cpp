@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/reach.hpp"
+#include "overlay/wire/file_traffic.hpp"
 
 namespace canopy::delivery {
 namespace {
@@ -134,11 +135,15 @@ void Distributor::route(channel::PendingBatch& pending) {
   for (std::uint32_t first = 0, end = 0; first < pending.items.size(); first = end) {
     const std::string_view name = pending.items[first].entry.name;
     end = first + 1;
-    while (end < pending.items.size() && pending.items[end].entry.name == name) ++end;
+    const bool is_catalog = wire::is_catalog(pending.items[first].entry.content);
+    while (end < pending.items.size() && pending.items[end].entry.name == name &&
+           wire::is_catalog(pending.items[end].entry.content) == is_catalog)
+      ++end;
     const auto add_to = [&](Subset& subset) {
       for (std::uint32_t index = first; index < end; ++index) subset.items.push_back(index);
     };
     index_.match(pending.creator, name, matches_);
+    if (is_catalog) matches_.clear();
     Way way = choose_path(index_, pending.creator, name, matches_, !pending.tallies.empty(),
                           pending.started);
     if (way.path == Path::filters && is_peer_missing &&

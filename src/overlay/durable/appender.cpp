@@ -200,10 +200,17 @@ void Appender::note_positions(Append& append, const Answer& answer) {
       } else {
         next_position += count;
       }
+      const bool is_refused = repeated && repeat->is_refused();
+      if (is_refused && repeat->position() == 0) {
+        append.runs.push_back({.count = count, .repeated = true, .is_refused = true});
+        index += count;
+        continue;
+      }
       const std::uint64_t epoch = position_in(answer.head(), first).epoch;
       // A run has one epoch, but repeated messages may have been stored in several.
       while (repeated && position_in(answer.head(), first + count - 1).epoch != epoch) count /= 2;
-      append.runs.push_back({count, {epoch, first + count - 1}, repeated, answer.holder()});
+      append.runs.push_back(
+          {count, {epoch, first + count - 1}, repeated, answer.holder(), is_refused});
       index += count;
     }
   }

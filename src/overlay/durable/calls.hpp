@@ -27,6 +27,9 @@ ErrorCause cause_of(const Answer& answer);
 // The answer's error with its cause.
 boost::system::error_code error_code_of(const Answer& answer);
 
+// How long a reader keeps its consumer after it has last been heard of.
+constexpr std::chrono::milliseconds consumer_lease_time{5000};
+
 // A time that is further ahead of the gateway's clock is refused as being in the future.
 constexpr std::uint64_t clock_skew_ms_max = 5000;
 

@@ -54,6 +54,10 @@ void probe_until_stored(Host& host, Finder& finder, const wire::GroupName& group
 }  // namespace
 
 void Client::call(Call call, OnAnswer done) {
+  if (call.kind() == Call::COMMIT) {
+    const auto reader = readers.find({group_of(call), call.consumer()});
+    if (reader != readers.end()) call.set_reader(reader->second);
+  }
   attempt(std::make_shared<Exchange>(Exchange{std::move(call), std::move(done), host_.env.now()}));
 }
 

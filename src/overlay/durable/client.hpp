@@ -28,6 +28,9 @@ class Client final : public LogCaller {
   MonoTime now() const override { return host_.env.now(); }
   void after(Duration delay, Host::Task task) override { host_.env.after(delay, std::move(task)); }
 
+  // This peer's readers, by log and consumer. Their commits fail once another has taken over.
+  std::map<std::pair<Id, std::string>, std::uint64_t> readers;
+
   // The gateway that is known to serve the log, if any.
   PeerRef gateway_of(const Id& group) const;
 

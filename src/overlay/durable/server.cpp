@@ -20,9 +20,10 @@ constexpr Duration background_retry_pause = std::chrono::milliseconds(250);
 constexpr Duration ids_warning_pause = std::chrono::minutes(1);
 
 errc check_call(const Call& call) {
-  const bool is_offered = (call.kind() >= Call::PROBE && call.kind() <= Call::DESCRIBE) ||
-                          is_management(call) || call.kind() == Call::GET_RETENTION ||
-                          is_append(call);
+  const bool is_offered =
+      (call.kind() >= Call::PROBE && call.kind() <= Call::DESCRIBE) ||
+      (call.kind() >= Call::GET_RETENTION && call.kind() <= Call::RELEASE_LEASE) ||
+      is_management(call) || is_append(call);
   if (!is_offered) return errc::version;
   const bool has_consumer =
       call.kind() == Call::COMMIT || call.kind() == Call::FORGET || !call.consumer().empty();
@@ -111,7 +112,8 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
 
   // Only the frequent calls rely on the cache, and none is refused because of it.
   const Id group = group_of(request->call);
-  const bool frequent = is_append(request->call) || kind == Call::READ || kind == Call::COMMIT;
+  const bool frequent = is_append(request->call) || kind == Call::READ || kind == Call::COMMIT ||
+                        kind == Call::RENEW_LEASE || kind == Call::RELEASE_LEASE;
   const wire::GroupState* cached = frequent ? definitions_.recent(group) : nullptr;
   if (cached && is_allowed(*request, *cached)) return execute(*request, *cached);
   const bool is_overlapped_append = kind == Call::APPEND && request->call.after() != 0;

@@ -17,6 +17,7 @@
 #include "overlay/interest/created_names.hpp"
 #include "overlay/interest/entry.hpp"
 #include "overlay/scribe/common/group_name.hpp"
+#include "overlay/wire/file_traffic.hpp"
 
 namespace canopy::interest {
 
@@ -124,10 +125,11 @@ class Index {
   void set_uses_routes(bool uses) noexcept { uses_routes_ = uses; }
   bool uses_routes() const noexcept { return uses_routes_; }
 
-  // Makes this name match no filter. Call it before another thread uses the index.
+  // Makes this name match no filter, like the groups of file transfers. Call it before another
+  // thread uses the index.
   void hide(wire::GroupName name) { hidden_ = std::move(name); }
   bool hides(std::string_view creator, std::string_view name) const noexcept {
-    return name == hidden_.name && creator == hidden_.creator;
+    return (name == hidden_.name && creator == hidden_.creator) || wire::is_companion_group(name);
   }
 
   // Replaces the contents of `matches`, which stay valid until the next change. The Targets of the

@@ -113,7 +113,7 @@ class Pastry {
   void send(PeerRef to, wire::Message message);
   // Bytes that wait to leave for the peer, or for the one that they go by way of.
   std::size_t backlog(PeerRef to) { return state_.env.backlog(state_.relays.first_hop(to)); }
-  wire::LinkStatus link_status(PeerRef to) {
+  wire::LinkStatus link_status(PeerRef to) const {
     return state_.env.link_status(state_.relays.first_hop(to));
   }
   std::size_t group_backlog(PeerRef to, const Id& group) {

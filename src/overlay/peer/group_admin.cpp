@@ -20,6 +20,11 @@
 namespace canopy::node {
 namespace {
 
+bool fits(const AccessList& access) {
+  const wire::AccessRef list = to_wire(access);
+  return !list || wire::grants_of(*list) <= wire::grants_max;
+}
+
 errc check_subjects(const CreateOptions& options) {
   if (!options.subjects.empty() && options.mode != GroupMode::durable) return errc::unsupported;
   if (options.subjects.size() > wire::subjects_max) return errc::limit;
@@ -135,6 +140,7 @@ void GroupAdmin::check_and_create(const wire::GroupName& name, const CreateOptio
     for (const Key& peer : default_managers_)
       if (wire::grants_of(*to_wire(access)) < wire::grants_max) access.manage.peers.push_back(peer);
   }
+  if (!fits(access)) return done->fail(explained(errc::limit, ErrorCause::too_many_entries));
   if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
   if (std::ranges::any_of(options.subjects, [](const std::string& pattern) {
         return ("." + pattern + ".").find(".#.") != std::string::npos;
@@ -259,6 +265,7 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
                             const std::shared_ptr<Promise<GroupDefinition>>& done) {
   when_current(group, done, [=, this](const wire::GroupName& name) {
     if (!done->commit()) return;
+    if (!fits(access)) return done->fail(explained(errc::limit, ErrorCause::too_many_entries));
     if (offline_.is_offline()) return done->fail(errc::unreachable);
     const auto change = [=, this](boost::system::error_code error) {
       if (error) return done->complete(error, {});

@@ -27,7 +27,7 @@ _LOGGER = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 _TYPES = {"p": c_void_p, "s": c_char_p, "i": c_int, "z": c_size_t, "u": c_uint64}
 _ARGUMENTS = {
     "free": "p", "set_logger": "ppi", "close": "pi", "node_free": "p",
-    "publish": "psszpi", "publisher_open": "pp", "receive": "pzip",
+    "publish": "psszpi", "take_failures": "pp", "receive": "pzip",
     "events_free": "p", "subscription_fd": "pp", "unsubscribe": "p", "subscription_free": "p",
     "send_files": "psppp", "receive_files": "psspp", "activate_files": "psspp",
     "withdraw_files": "psspp", "check_files": "pspp", "job_wait": "pip", "job_cancel": "p",
@@ -36,8 +36,8 @@ _ARGUMENTS = {
     "start_commit": "puuip", "start_request": "psszpipp", "start_reply": "pszpip",
     "start_gateway_open": "pppp", "start_bridge_add": "psspip", "call_wait": "pi", "call_free": "p",
     "poller_open": "pp", "poller_add": "ppu", "poller_take": "pp", "poller_free": "p",
-    "confirm": "pu", "confirm_and_unsubscribe": "ppz", "add_results": "pp",
-    "hold_confirmations": "pi", "batch_open": "pp", "start_flush": "pipp", "fail_at_exit": "i",
+    "confirm": "pu", "confirm_and_unsubscribe": "ppz",
+    "batch_open": "pp", "start_flush": "pipp", "fail_at_exit": "i",
     "start_await_room": "pip", "start_bridge_remove": "psspip", "start_bridge_list": "pipp",
     "node_free_checked": "ip"}
 
@@ -146,7 +146,6 @@ class Handle:
         self.pointer = c_void_p()
         self.place = ctypes.byref(self.pointer)
         self.is_closed = False
-        self.is_client = False
         self._process = os.getpid()
         # A __del__ in Python could swallow a KeyboardInterrupt, so this runs no Python code.
         self._owner = _Owner()

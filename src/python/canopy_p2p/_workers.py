@@ -1,155 +1,68 @@
-"""Tracks which thread or task runs each job of a subscription, and confirms the finished jobs.
-
-The end of a thread or task confirms nothing, because it may only have fetched the job for another.
-Such a job is finished by a later receive, or by a clean close.
-"""
+"""Tracks which thread or task has received each job of a subscription."""
 
 from __future__ import annotations
 
+import asyncio
 import ctypes
-import functools
-import sys
 import threading
 import weakref
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Union
 
-from ._callers import Caller, calling_task
-from ._library import Handle, lib, quick
+from ._library import Handle, lib, log, quick
 from ._waiting import Readable
+from .errors import Code, Error
 from .message import Message
 
-
-class Worker:
-    """A thread or task."""
-
-    def __init__(self, task: Caller) -> None:
-        self.sources: weakref.WeakSet[RunningJobs] = weakref.WeakSet()
-        self._task = weakref.ref(task) if task else None
-
-    def task(self) -> Caller:
-        return self._task() if self._task else None
-
-    def has_failed(self) -> bool:
-        task: Any = self.task()
-        if task and task.done():
-            # Only a failed task has a stack. exception() would keep asyncio from logging it.
-            return bool(task.cancelled() or task.get_stack(limit=1))
-        return hasattr(task, "cancelling") and bool(task.cancelling())
-
-    def end(self, failed: bool) -> None:
-        task = self.task()
-        returns_job = task is not None and not failed and isinstance(task.result(), Message)
-        for jobs in list(self.sources):
-            if failed or (self in jobs.looping and not returns_job):
-                jobs.put_back(self)
-            elif self in jobs.running:
-                jobs.pass_on(self)
+Worker = Union[threading.Thread, "asyncio.Task[Any]"]
+ABANDONMENTS_MAX = 3
 
 
-class _ThreadWatch:
-    """It is destroyed when its thread ends."""
-
-    def __init__(self) -> None:
-        self.worker = Worker(None)
-        weakref.finalize(self, self.worker.end, False).atexit = False
-        # The application may have replaced the hook since the previous thread.
-        if getattr(threading.excepthook, "func", None) is not _on_thread_failure:
-            threading.excepthook = functools.partial(_on_thread_failure, threading.excepthook)
+def current_worker() -> Worker:
+    try:
+        task = asyncio.current_task(asyncio.get_running_loop())  # this way it raises sooner
+    except RuntimeError:  # this thread runs no event loop
+        task = None
+    return task or threading.current_thread()
 
 
-def _on_thread_failure(previous_hook: Callable[[Any], object], failure: Any) -> None:
-    if watch := getattr(_thread, "watch", None):
-        watch.worker.end(True)
-    previous_hook(failure)
-
-
-_thread = threading.local()
-_tasks: weakref.WeakKeyDictionary[Any, Worker] = weakref.WeakKeyDictionary()
-
-
-def worker_of(task: Caller) -> Worker:
-    """Without a task, it is this thread. The first call for a task must be on its loop."""
-    if task is None:
-        if not hasattr(_thread, "watch"):
-            _thread.watch = _ThreadWatch()
-        watch: _ThreadWatch = _thread.watch
-        return watch.worker
-    if task not in _tasks:
-        _tasks[task] = Worker(task)
-        task.add_done_callback(end_worker)
-    return _tasks[task]
-
-
-def end_worker(task: Caller) -> None:
-    if worker := _tasks.pop(task, None):
-        worker.end(worker.has_failed())
+def _has_ended(worker: Worker) -> bool:
+    return not worker.is_alive() if isinstance(worker, threading.Thread) else worker.done()
 
 
 class RunningJobs:
     """The library hands back whatever is still unconfirmed when the subscription ends."""
 
-    def __init__(self, subscription: Handle, readable: Readable, is_client: bool,
-                 add_results: Callable[[Caller], None]) -> None:
-        self.add_results = add_results
+    def __init__(self, subscription: Handle, readable: Readable) -> None:
         self.running: dict[Worker, list[Message]] = {}
-        self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks
-        # They got their job from a client's loop. An exception may have ended that loop, and been
-        # caught, so only asking for the next job finishes it.
-        self.looping: weakref.WeakSet[Worker] = weakref.WeakSet()
+        self.returned: deque[Message] = deque()  # for the next worker that asks
+        # They got their job from a loop. An exception may have ended that loop, and been caught,
+        # so only asking for the next job finishes it.
+        self._looping: weakref.WeakSet[Worker] = weakref.WeakSet()
+        self._watched: weakref.WeakSet[Worker] = weakref.WeakSet()
+        self._abandonments: Counter[int] = Counter()  # by the job's number
         self._subscription = subscription
         self._readable = readable
-        self._anybody = Worker(None)  # it has the jobs of workers that have ended
-        self._is_client = is_client
-        self.is_holding = False  # the library keeps further such jobs unconfirmed
 
     def start(self, worker: Worker, job: Message, in_loop: bool) -> None:
-        worker.sources.add(self)
-        (self.looping.add if in_loop else self.looping.discard)(worker)
+        (self._looping.add if in_loop else self._looping.discard)(worker)
         self.running.setdefault(worker, []).append(job)
-
-    def pass_on(self, worker: Worker) -> None:
-        self.add_results(worker.task())
-        self.running.setdefault(self._anybody, []).extend(self.running.pop(worker, ()))
-        self._readable.wake_all()
-
-    def make_room(self) -> None:
-        """Call it before waiting, or the jobs of ended workers could fill a client's prefetch."""
-        if self._is_client and self._anybody in self.running:
-            self._hold(True)
-            self.confirm(self._anybody)
+        if not isinstance(worker, threading.Thread) and worker not in self._watched:
+            self._watched.add(worker)
+            readable = self._readable  # the task must not keep the subscription
+            worker.add_done_callback(lambda _: readable.wake_all())
 
     def finish(self, worker: Worker) -> None:
-        """The worker asks for its next job."""
-        task = worker.task() or calling_task()
-        if worker not in self.running:
-            self._note_ended_tasks()
-            worker = self._anybody
-        if worker in self.running:
-            self.add_results(task)
-            self.confirm(worker)
-        if self.is_holding:
-            self._hold(False)
-
-    def _hold(self, holds: bool) -> None:
-        self.is_holding = holds
-        quick.canopy_hold_confirmations(self._subscription.pointer, holds)
-
-    def _note_ended_tasks(self) -> None:
-        """A task that awaits another may resume before that one's other callbacks have run."""
-        for worker in list(self.running):
-            if (task := worker.task()) and task.done():
-                end_worker(task)
-
-    def confirm(self, worker: Worker) -> None:
         for job in self.running.pop(worker, ()):
-            quick.canopy_confirm(self._subscription.pointer, job._job)
-            job._job = 0
+            self.confirm(job)
 
-    def put_back(self, worker: Worker) -> None:
-        self.returned.extend([job for job in self.running.pop(worker, ()) if job._job])
-        self._readable.wake_all()
+    def confirm(self, job: Message) -> int:
+        number, job._job = job._job, 0
+        if not number:
+            return 0
+        self._abandonments.pop(number, None)
+        return int(quick.canopy_confirm(self._subscription.pointer, number))
 
     def retry(self, job: Message) -> None:
         for jobs in list(self.running.values()):
@@ -159,25 +72,24 @@ class RunningJobs:
             self.returned.append(job)
         self._readable.wake_all()
 
-    def close(self) -> None:
-        """For a subscription that nobody has closed."""
-        self.prepare_close()()
+    def reclaim(self) -> None:
+        """Returns the jobs of workers that have ended, since nobody can tell if they were done."""
+        jobs = [job for worker in list(self.running) if _has_ended(worker)
+                for job in self.running.pop(worker, ()) if job._job]
+        if not jobs:
+            return
+        self.returned.extend(jobs)
+        self._readable.wake_all()
+        self._abandonments.update(job._job for job in jobs)
+        problem = "the thread or task that received a job has ended without confirming it"
+        if any(self._abandonments[job._job] % ABANDONMENTS_MAX == 0 for job in jobs):
+            raise Error(f"{problem}, {ABANDONMENTS_MAX} times: subscribe with confirm=True, and "
+                        "call confirm(job)", Code.UNCONFIRMED)
+        log.warning("%s, so the job runs again", problem)
 
-    def prepare_close(self, *closers: Worker) -> Callable[[], object]:
-        """Returns the call that unsubscribes, which may wait for results. The jobs of the closers
-        and of ended workers are finished, unless an exception is being handled."""
-        self._note_ended_tasks()
-        is_clean = not sys.exc_info()[0]
-        if closers:
-            closers += (self._anybody,)
-        if closers and is_clean and self.is_holding:
-            self._hold(False)
-        done = []
-        for worker in list(self.running):
-            # On a peer, any ordinary end finishes all jobs.
-            is_done = is_clean and (worker in closers or not self._is_client)
-            if is_done and worker not in self.looping and not worker.has_failed():
-                self.add_results(worker.task() or calling_task())
-                done += [job._job for job in self.running.pop(worker, ())]
-        return lambda: lib.canopy_confirm_and_unsubscribe(
-            self._subscription.pointer, (ctypes.c_uint64 * len(done))(*done), len(done))
+    def prepare_leaving(self, finished: Worker | None) -> Callable[[], object]:
+        """Returns the call that unsubscribes, which may wait for the results of jobs."""
+        jobs = self.running.pop(finished, []) if finished and finished not in self._looping else []
+        done = (ctypes.c_uint64 * len(jobs))(*(job._job for job in jobs))
+        return lambda: lib.canopy_confirm_and_unsubscribe(self._subscription.pointer, done,
+                                                          len(done))

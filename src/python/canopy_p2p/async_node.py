@@ -6,10 +6,10 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from ._callers import Caller, calling_task, with_caller
 from ._library import Data, Headers, c_text, is_success, lib
 from ._publishing import flush_call, publish_async
 from ._waiting import Turn
+from ._workers import current_worker
 from .batch import AsyncBatch
 from .errors import Code, Error, Lost
 from .job import Job, OnProgress, Transfer
@@ -19,7 +19,7 @@ from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, Cr
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
                       ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
                       SubscribeOptions)
-from .subscription import Subscription, leave_before_close
+from .subscription import Leaving, Subscription, subscriptions_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -55,6 +55,13 @@ class AsyncNode:
         return await self.open()
 
     async def __aexit__(self, *exception: object) -> None:
+        try:
+            if not exception[0]:
+                await Leaving(subscriptions_of(self.node._handle), current_worker()).run_async()
+        finally:
+            await self._close_after(*exception)
+
+    async def _close_after(self, *exception: object) -> None:
         if is_success(*exception):
             return await self.close()
         with _closing(self.node._handle, "while closing"):
@@ -68,16 +75,13 @@ class AsyncNode:
                 self._node = await call.run_async()
         return self
 
-    @with_caller
-    async def close(self, timeout: float | None = Node.CLOSE_TIMEOUT_S, *,
-                    _caller: Caller = None) -> None:
+    async def close(self, timeout: float | None = Node.CLOSE_TIMEOUT_S) -> None:
         """See `Node.close`."""
         async with self._changing():
-            node, caller = self.node, _caller or calling_task()
+            node = self.node
             with _closing(node._handle):
-                await leave_before_close(node._handle, caller).run_async()
                 node._handle.is_closed = True  # the call goes on if it is cancelled
-                await node._close(node._publishers.of(caller), timeout).run_async()
+                await node._close(timeout).run_async()
 
     async def status(self) -> dict[str, Any]:
         """See `Node.status`."""
@@ -92,13 +96,10 @@ class AsyncNode:
         """See `Node.create`."""
         await self.node._create(group, timeout, options).run_async()
 
-    @with_caller
     async def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,
-                      timeout: float | None = None, _caller: Caller = None,
-                      **options: Unpack[PublishOptions]) -> None:
+                      timeout: float | None = None, **options: Unpack[PublishOptions]) -> None:
         """See `Node.publish`. A cancelled call has published nothing."""
-        publisher = self.node._publishers.of(_caller or calling_task())
-        await publish_async(publisher, self._turn, group, data, headers, timeout, options)
+        await publish_async(self.node._handle, self._turn, group, data, headers, timeout, options)
 
     def batch(self, timeout: float | None = None) -> AsyncBatch:
         """See `Node.batch`. Use it with `async with`."""
@@ -111,19 +112,19 @@ class AsyncNode:
         call = self.node._publish_confirmed(group, data, headers, timeout, options)
         return await call.run_async()
 
-    @with_caller
-    async def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
-        """See `Node.flush`. After a cancellation, the next flush reports the failures."""
-        await asyncio.sleep(0)  # tasks that have just ended drop their handles
-        publisher = self.node._publishers.of(_caller or calling_task())
-        await flush_call(publisher, timeout).run_async()
+    async def flush(self, timeout: float | None = None) -> None:
+        """See `Node.flush`."""
+        await flush_call(self.node._handle, timeout).run_async()
+
+    def take_failures(self) -> Error | None:
+        """See `Node.take_failures`."""
+        return self.node.take_failures()
 
     async def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
                         timeout: float | None = 30,
                         **options: Unpack[SubscribeOptions]) -> Subscription:
         """See `Node.subscribe`. Use the subscription's methods that end in `_async`."""
-        subscription = Subscription(self.node._handle, group, options,
-                                    on_loss, timeout, self.node._publishers)
+        subscription = Subscription(self.node._handle, group, options, on_loss, timeout)
         await subscription._join.run_async()
         return subscription
 

@@ -9,15 +9,16 @@ import functools
 import json
 import os
 import sys
+import threading
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ._call import Call, no_result, text_call
-from ._callers import Caller, calling_task, with_delegating_caller
-from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check,
+from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check, failure,
                        is_success, lib, log, milliseconds, quick)
-from ._publishing import Publishers, flush_call, publish
+from ._publishing import flush_call, publish
+from ._workers import current_worker
 from .batch import Batch
 from .errors import Code, Error, InvalidArgument, Lost
 from .job import Job, OnProgress, Transfer
@@ -26,7 +27,7 @@ from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, Cr
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
                       ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
                       SubscribeOptions)
-from .subscription import Subscription, leave_before_close
+from .subscription import Leaving, Subscription, subscriptions_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -56,17 +57,37 @@ def _closing(handle: Handle, log_as: str = "") -> Iterator[None]:
 
 
 @atexit.register
-def _close_all() -> None:
+def _close_all() -> bool:
+    """Returns whether all publishes have succeeded."""
+    succeeded = True
     for handle in list(_open_nodes):
-        # sys.exit() may have interrupted a job, which a peer counts as finished.
-        if not handle.is_client and not hasattr(sys, "last_value"):
-            leave_before_close(handle, None).run()
         with _closing(handle, "at exit"):
             code = lib.canopy_close(handle.pointer, milliseconds(Node.CLOSE_TIMEOUT_S))
             was_open = not (handle.is_closed or handle.is_inherited)
-            if code and handle.is_client and was_open:
+            if code and was_open:
                 quick.canopy_fail_at_exit(FLUSH_FAILED_STATUS)
+                succeeded = False
             check(code)
+    return succeeded
+
+
+def _close_after_other_threads() -> None:
+    own = threading.current_thread(), threading.main_thread()
+    for thread in threading.enumerate():
+        if not thread.daemon and thread not in own:
+            thread.join()
+    if not _close_all():
+        sys.stdout.flush()
+        os._exit(FLUSH_FAILED_STATUS)
+
+
+@functools.lru_cache(1)
+def _close_when_child_exits(_process: int) -> None:
+    """A process of `multiprocessing` skips `atexit`. Its finalizers run before it has waited for
+    its threads, which may still use a node."""
+    if (module := sys.modules.get("multiprocessing")) and module.parent_process():
+        closer = threading.Thread(target=_close_after_other_threads, daemon=False)
+        module.util.Finalize(None, closer.start, exitpriority=-10)
 
 
 class Node:
@@ -91,6 +112,8 @@ class Node:
         return self
 
     def __exit__(self, kind: object, *details: object) -> None:
+        if not kind:
+            Leaving(subscriptions_of(self._handle), current_worker()).run()
         if is_success(kind, *details):
             return self.close()
         with _closing(self._handle, "while closing"):  # an error would hide the first one
@@ -99,13 +122,12 @@ class Node:
     def close(self, timeout: float | None = CLOSE_TIMEOUT_S) -> None:
         """Flushes, ends all subscriptions and jobs and the gateway, and leaves the cluster.
 
-        It raises if a publish of any thread or task has failed. The node is closed in any case.
+        It confirms no job, and raises like `flush`. The node is closed in any case.
         """
         # A __del__ may call this after _close_all, when the module's globals are gone.
         if not self._handle.is_closed:
             with _closing(self._handle):
-                leave_before_close(self._handle, calling_task()).run()
-                self._close(self._publishers.of(calling_task()), timeout).run()
+                self._close(timeout).run()
 
     def status(self) -> dict[str, Any]:
         """The name, addresses, neighbours and counters of the peer, or of a client's daemon."""
@@ -120,18 +142,14 @@ class Node:
         """Creates a group unless it exists, like `canopy create`: `mode`, `allow_publish`, ..."""
         self._create(group, timeout, options).run()
 
-    @with_delegating_caller
     def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,
-                timeout: float | None = None, _caller: Caller = None,
-                **options: Unpack[PublishOptions]) -> None:
+                timeout: float | None = None, **options: Unpack[PublishOptions]) -> None:
         """Queues a message, and waits only while too many are unacknowledged.
 
         `flush` and `close` report failures. A group that does not exist is one, unless
         `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage` and `token`.
         """
-        task = _caller or calling_task()
-        publisher = self._publishers.of(task) if task else self._handle
-        publish(publisher, group, data, headers, timeout, options)
+        publish(self._handle, group, data, headers, timeout, options)
 
     def batch(self, timeout: float | None = None) -> Batch:
         """Returns a publisher for a `with` block, whose end waits up to `timeout` for it."""
@@ -143,17 +161,21 @@ class Node:
         """Publishes a message, and waits for its own result, which `flush` does not report."""
         return self._publish_confirmed(group, data, headers, timeout, options).run()
 
-    @with_delegating_caller
-    def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
-        """Waits until earlier messages are acknowledged, and raises the first failure.
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits until the earlier messages of `publish` are acknowledged, whoever has sent them.
 
-        It reports the failures of this thread or task, and those of ended ones and of threads that
-        never flush. If it has published nothing since its last flush, it also reports all that no
-        flush has. Use `batch` if one thread or task publishes for another.
+        Once one has failed, every flush raises until `take_failures` is called.
         """
-        self._publishers.drop_ended()
-        publisher = self._publishers.of(_caller or calling_task())
-        flush_call(publisher, timeout).run()
+        flush_call(self._handle, timeout).run()
+
+    def take_failures(self) -> Error | None:
+        """Returns what `flush` would raise for the publishes that have failed, and forgets them."""
+        count = ctypes.c_uint64()
+        code = quick.canopy_take_failures(self._handle.pointer, ctypes.byref(count))
+        if count:
+            return failure(code)
+        check(code)
+        return None
 
     def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
                   timeout: float | None = 30, **options: Unpack[SubscribeOptions]) -> Subscription:
@@ -162,8 +184,7 @@ class Node:
         The options are those of `canopy join`, such as `pattern`, `queue_group`, `last`, `from_`
         and `consumer`. With `requests=N`, it takes up to N requests at a time.
         """
-        subscription = Subscription(self._handle, group, options, on_loss, timeout,
-                                    self._publishers)
+        subscription = Subscription(self._handle, group, options, on_loss, timeout)
         subscription._join.run()
         return subscription
 
@@ -231,12 +252,10 @@ class Node:
         """The bridges of this node's gateway, with `lost` and the rest of `canopy bridge list`."""
         return self._bridges(timeout).run()
 
-    def _expect(self, task: Caller) -> None:
-        self._publishers.of(task)
-
     def _open(self, timeout: float | None, options: Mapping[str, Any]) -> Call[Node]:
         def opened() -> Node:
             _open_nodes.add(self._handle)
+            _close_when_child_exits(os.getpid())
             own = self._inspect(b"self").run()
             self.name, self.address = own["name"], next(iter(own["addresses"]), "")
             return self
@@ -245,16 +264,13 @@ class Node:
         if not (is_client or options.get("join") or options.get("listen")):
             if "server" in options or "control" in options:  # it would silently start a lone peer
                 raise InvalidArgument("give at least one server, or control", Code.INVALID)
-        self._handle = Handle(functools.partial(lib.canopy_node_free_checked,
-                                                FLUSH_FAILED_STATUS if is_client else 0))
-        self._handle.is_client = is_client
-        self._publishers = Publishers(self._handle)
+        self._handle = Handle(functools.partial(lib.canopy_node_free_checked, FLUSH_FAILED_STATUS))
         return Call(opened, lib.canopy_start_open, c_options(options), milliseconds(timeout),
                     self._handle.place)
 
-    @staticmethod
-    def _close(publisher: Handle, timeout: float | None) -> Call[None]:
-        return Call(no_result, quick.canopy_start_close, publisher.pointer, milliseconds(timeout))
+    def _close(self, timeout: float | None) -> Call[None]:
+        return Call(no_result, quick.canopy_start_close, self._handle.pointer,
+                    milliseconds(timeout))
 
     def _create(self, group: str, timeout: float | None, options: Mapping[str, Any]) -> Call[None]:
         return Call(no_result, quick.canopy_start_create, self._handle.pointer, c_text(group),

@@ -4,22 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
-import functools
 import itertools
 import os
 import select
 import threading
 import weakref
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from ._call import Call, no_result
-from ._callers import Caller, calling_task, with_caller, with_delegating_caller
 from ._library import Handle, c_options, c_text, check, lib, milliseconds, quick
-from ._publishing import Publishers
 from ._waiting import Readable, Turn, slices
-from ._workers import RunningJobs, worker_of
+from ._workers import RunningJobs, Worker, current_worker
 from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout, error_for
 from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
 
@@ -39,11 +37,11 @@ def _drop_inherited_messages() -> None:
 os.register_at_fork(after_in_child=_drop_inherited_messages)
 
 
-class _Leaving:
-    """Ends the subscriptions that have had jobs, which may wait for the results of those."""
+class Leaving:
+    """Ends the subscriptions that have had jobs, and confirms those of the `finished` worker."""
 
-    def __init__(self, subscriptions: list[Subscription], closer: Caller) -> None:
-        self._calls = [each._jobs.prepare_close(worker_of(closer), worker_of(None))
+    def __init__(self, subscriptions: list[Subscription], finished: Worker | None) -> None:
+        self._calls = [each._jobs.prepare_leaving(finished)
                        for each in subscriptions if each._has_had_job]
 
     def run(self) -> None:
@@ -52,16 +50,19 @@ class _Leaving:
 
     async def run_async(self) -> None:
         if self._calls:
-            await asyncio.to_thread(self.run)
+            pool = ThreadPoolExecutor(1)  # the default one may be full of waiting receivers
+            left = pool.submit(self.run)
+            pool.shutdown(wait=False)
+            await asyncio.shield(asyncio.wrap_future(left))
 
 
-def leave_before_close(node: Handle, closer: Caller) -> _Leaving:
+def subscriptions_of(node: Handle) -> list[Subscription]:
     alive = [reference() for reference in _subscriptions.valuerefs()]
-    return _Leaving([each for each in alive if each and each._node is node], closer)
+    return [each for each in alive if each and each._node is node]
 
 
 class _AsyncLoop:
-    """The iterator of `async for` on a client."""
+    """The iterator of `async for`."""
 
     def __init__(self, subscription: Subscription) -> None:
         self._subscription = subscription
@@ -80,8 +81,7 @@ class Subscription:
     """
 
     def __init__(self, node: Handle, group: str, options: Mapping[str, Any],
-                 on_loss: Callable[[Lost], object] | None, timeout: float | None,
-                 publishers: Publishers | None = None) -> None:
+                 on_loss: Callable[[Lost], object] | None, timeout: float | None) -> None:
         """Use `Node.subscribe`."""
         if on_loss is not None and not callable(on_loss):
             raise TypeError("on_loss must be a function")
@@ -99,9 +99,7 @@ class Subscription:
         self._turn = Turn()
         self._readable = Readable()
         self._handle = Handle(quick.canopy_subscription_free)
-        add_results = (publishers or Publishers(node)).add_results
-        self._jobs = RunningJobs(self._handle, self._readable, node.is_client,
-                                 functools.partial(add_results, self._handle))
+        self._jobs = RunningJobs(self._handle, self._readable)
         self._confirms_itself = not options.get("confirm")
         self._is_consumer = bool(options.get("consumer"))
         self._has_had_job = False
@@ -113,83 +111,75 @@ class Subscription:
     def __enter__(self) -> Subscription:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object, *_: object) -> None:
+        Leaving([self], None if kind else current_worker()).run()
         self.close()
 
     async def __aenter__(self) -> Subscription:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, kind: object, *_: object) -> None:
         try:
-            await _Leaving([self], calling_task()).run_async()
+            await Leaving([self], None if kind else current_worker()).run_async()
         finally:
             self.close()
 
     def __iter__(self) -> Iterator[Message]:
-        if self._node.is_client:
-            return map(Subscription.__next__, itertools.repeat(self), itertools.repeat(True))
-        return self
+        return map(Subscription.__next__, itertools.repeat(self), itertools.repeat(True))
 
     def __next__(self, _in_loop: bool = False) -> Message:
         try:
-            return self._receive(None, None, _in_loop)
+            return self._receive(None, _in_loop)
         except Closed:
             if self._handle.is_inherited:
                 raise
             raise StopIteration from None
 
     def __aiter__(self) -> AsyncIterator[Message]:
-        if self._node.is_client:
-            return _AsyncLoop(self)
-        return self
+        return _AsyncLoop(self)
 
-    @with_caller
-    async def __anext__(self, *, _caller: Caller = None, _in_loop: bool = False) -> Message:
-        try:
-            return await self._receive_async(_caller, _in_loop)
-        except Closed:
-            if self._handle.is_inherited:
-                raise
-            raise StopAsyncIteration from None
-        finally:
-            del self  # as in _receive_async
+    def __anext__(self, _in_loop: bool = False) -> Coroutine[Any, Any, Message]:
+        return self._receive_async(self._ask(), _in_loop, stops=True)
 
-    @with_delegating_caller
-    def receive(self, timeout: float | None = None, *, _caller: Caller = None) -> Message:
+    def receive(self, timeout: float | None = None) -> Message:
         """Returns the next message. It raises `Timeout`, `Lost`, or `Closed` after the last.
 
         It first confirms the job that this thread or task has received before.
         """
-        return self._receive(timeout, _caller)
+        return self._receive(timeout, False)
 
-    def _receive(self, timeout: float | None, caller: Caller, in_loop: bool = False) -> Message:
-        if self._jobs.running or self._jobs.is_holding:
-            self._jobs.finish(worker_of(caller or calling_task()))
+    def _receive(self, timeout: float | None, in_loop: bool) -> Message:
+        if self._jobs.running:
+            self._ask()
         if message := self._next(False):
-            return self._start(message, caller, in_loop) if message._job else message
+            return self._start(message, current_worker(), in_loop) if message._job else message
         for wait_ms in slices(timeout):
             if message := self._next(True) or (self._next(True) if self._wait(wait_ms) else None):
-                return self._start(message, caller, in_loop) if message._job else message
+                return self._start(message, current_worker(), in_loop) if message._job else message
         raise Timeout(f"{self.group}: no message has come in time", Code.TIMED_OUT)
 
-    @with_caller
-    async def receive_async(self, *, _caller: Caller = None) -> Message:
+    def receive_async(self) -> Coroutine[Any, Any, Message]:
         """Like `receive`. Cancelling it, as `asyncio.wait_for` does, loses no message."""
-        try:
-            return await self._receive_async(_caller)
-        finally:
-            del self  # as in _receive_async
+        return self._receive_async(self._ask(), False, stops=False)
 
-    async def _receive_async(self, caller: Caller, in_loop: bool = False) -> Message:
+    def _ask(self) -> Worker:
+        """Runs before the coroutine, which `wait_for` and `gather` give a task of its own."""
+        worker = current_worker()
+        if self._jobs.running:
+            self._jobs.finish(worker)
+        return worker
+
+    async def _receive_async(self, worker: Worker, in_loop: bool, stops: bool) -> Message:
         try:
-            if self._jobs.running or self._jobs.is_holding:
-                self._jobs.finish(worker_of(caller or calling_task()))
             if self._turn.is_over():
                 await self._turn.renew()
             while not (message := self._next(True)):
-                self._jobs.make_room()
                 await self._readable.wait(self._descriptor())
-            return self._start(message, caller, in_loop) if message._job else message
+            return self._start(message, worker, in_loop) if message._job else message
+        except Closed:
+            if self._handle.is_inherited or not stops:
+                raise
+            raise StopAsyncIteration from None
         finally:
             del self  # or the traceback of a cancelled task would keep it in its group
 
@@ -197,9 +187,7 @@ class Subscription:
         """Finishes a job, from any thread or task. With `confirm=True`, nothing else does."""
         if self._is_consumer and not message._job:
             raise InvalidArgument("a consumer stores its position with commit()", Code.INVALID)
-        self._jobs.add_results(calling_task())
-        check(quick.canopy_confirm(self._handle.pointer, message._job))
-        message._job = 0
+        check(self._jobs.confirm(message))
 
     def retry(self, message: Message) -> None:
         """Leaves a job unfinished, so that this subscription yields it again."""
@@ -216,21 +204,16 @@ class Subscription:
         await self._commit(message, timeout).run_async()
 
     def close(self) -> None:
-        """Leaves the group. Unfinished jobs go to other members."""
-        _Leaving([self], calling_task()).run()
+        """Leaves the group. It confirms nothing, so running jobs go to other members."""
         lib.canopy_unsubscribe(self._handle.pointer)
         self._jobs.running.clear()
         self._jobs.returned.clear()
         self._taken.clear()
         self._batch = Handle(quick.canopy_events_free)
 
-    def _expect(self, task: Caller) -> None:
-        worker_of(task)
-
-    def _start(self, job: Message, caller: Caller, in_loop: bool) -> Message:
+    def _start(self, job: Message, worker: Worker, in_loop: bool) -> Message:
         if self._confirms_itself:
-            is_waiting = caller and not caller.done()
-            self._jobs.start(worker_of(caller if is_waiting else calling_task()), job, in_loop)
+            self._jobs.start(worker, job, in_loop)
         return job
 
     def _descriptor(self) -> int:
@@ -239,7 +222,6 @@ class Subscription:
         return descriptor.value
 
     def _wait(self, wait_ms: int) -> bool:
-        self._jobs.make_room()
         watch = select.poll()
         watch.register(self._descriptor(), select.POLLIN)
         return bool(watch.poll(wait_ms))
@@ -276,7 +258,8 @@ class Subscription:
             if not batch.pointer:
                 code = quick.canopy_receive(self._handle.pointer, self._batch_size, 0, batch.place)
                 if code == Code.TIMED_OUT:
-                    return False
+                    self._jobs.reclaim()
+                    return bool(self._jobs.returned)
                 check(code)
             self._taken, self._batch = self._convert(batch), Handle(quick.canopy_events_free)
         return True
@@ -291,9 +274,7 @@ class Subscription:
                 message = Message(name, _MEMORY[data - 1:data - 1 + size], epoch, position, flags)
                 if count:
                     message._job = count
-                    if not self._has_had_job:
-                        self._has_had_job = True
-                        weakref.finalize(self, self._jobs.close).atexit = False
+                    self._has_had_job = True
                 if header_count:
                     message._headers = headers_at(headers, header_count)
                 if flags & REQUEST:

@@ -58,6 +58,7 @@ SimulationConfig PeerCluster::with_whole_peers(SimulationConfig config) {
         host, simulation_.ref(node), simulation_.overlay_config(), options, *disks_[node],
         [this, node] { process_ended(node); });
     processes_[node] = process.get();
+    for (const auto& [owner, disk] : disks_) disk->ended.erase(simulation_.id(node));
     return process;
   };
   return config;
@@ -65,6 +66,7 @@ SimulationConfig PeerCluster::with_whole_peers(SimulationConfig config) {
 
 void PeerCluster::process_ended(NodeIndex node) {
   work_lost_before_ += work_lost_by(*std::exchange(processes_[node], nullptr));
+  for (const auto& [owner, disk] : disks_) disk->ended.insert(simulation_.id(node));
   for (FaultRecord& fault : history_.faults)
     if (fault.until == never && fault.nodes.front() == node) fault.until = now();
 }

@@ -106,10 +106,15 @@ void PeerProcess::keep_names(const std::vector<std::string>& chunks, bool replac
 scribe::RingStanding PeerProcess::ring_standing() {
   const pastry::LeafSet& leaves = peer_.pastry().lasting_leaves();
   scribe::RingStanding standing{.present = leaves.size()};
+  Id lowest = peers().id(peer_.pastry().self());
+  for (const pastry::Leaf& leaf : leaves.all()) lowest = std::min(lowest, leaf.id);
   for (const Id& neighbour : disk_.neighbours) {
     const auto is_it = [&](const pastry::Leaf& leaf) { return peers().id(leaf.peer) == neighbour; };
-    if (std::ranges::none_of(leaves.all(), is_it) && leaves.would_take(neighbour))
-      ++standing.missing;
+    if (std::ranges::any_of(leaves.all(), is_it) || !leaves.would_take(neighbour)) continue;
+    ++standing.missing;
+    if (disk_.ended.contains(neighbour)) continue;
+    ++standing.silent;
+    standing.lacks_lowest_id |= neighbour < lowest;
   }
   if (!standing.is_minority()) has_met_majority_ = true;
   standing.has_met_majority = has_met_majority_;

@@ -29,6 +29,8 @@ struct PeerDisk {
   std::vector<std::string> names;
   // The lasting neighbours that the peer has had, until they are replaced or forgotten.
   std::set<Id> neighbours;
+  // The peers that are not running. Their hosts count as answering without them.
+  std::set<Id> ended;
 };
 
 class PeerProcess final : public Process, public peer::Host {

@@ -182,6 +182,20 @@ void RingDirectory::set_queues(const std::string& pool, const std::vector<op::Na
           twin.name);
 }
 
+// Only one who has heard the gateway lately can know better than this gateway's record of a
+// removal.
+void RingDirectory::learn(const std::string& pool, const std::vector<op::NameInfo>& names,
+                          bool is_firsthand) {
+  if (pool == own_.pool || has_heard(pool)) return;
+  Store& store = stores_[pool];
+  if (store.removed && !is_firsthand) return;
+  store.removed = false;
+  store.never_used = false;
+  pools_.by_name[pool].removed = false;
+  for (const op::NameInfo& info : names) store.queues.emplace(info.name, info);
+  unsaved_ = true;
+}
+
 void RingDirectory::remove(const std::string& pool) {
   if (pool == own_.pool || !stores_.contains(pool)) return;
   stores_[pool] = {{}, true};

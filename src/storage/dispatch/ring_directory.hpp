@@ -37,6 +37,12 @@ class RingDirectory final : public Directory {
   // The empty gateways that this process has forgotten most recently.
   std::vector<std::string> forgotten() const { return {forgotten_.begin(), forgotten_.end()}; }
 
+  // Adds queues that another gateway knows in a pool that is away.
+  void learn(const std::string& pool, const std::vector<op::NameInfo>& names, bool is_firsthand);
+  bool has_heard(const std::string& pool) const {
+    return contacts_.contains(pool) && contacts_.at(pool).announced_version != 0;
+  }
+
   // Until that gateway restarts, other drains avoid it.
   void mark_drained(const std::string& pool);
   // The best of the running gateways to take over a pool's queues. Stored queues stay on a disk.

@@ -34,6 +34,7 @@ class Router final : public gateway::Service {
   void open() { open_ = true; }
   // Lets the calls on these queues pass before open().
   void admit(std::set<QueueName> names) { admitted_ = std::move(names); }
+  bool has_calls() const { return request_bytes_ != 0; }  // thread-safe
   bool is_open() const { return open_; }
   // For the start-up's declarations, which do not wait for open().
   void declare(const std::shared_ptr<Request>& request, Reply reply);

@@ -4,15 +4,9 @@
 
 namespace canopy::node {
 
-void Partition::add_extension(const std::string& name, std::unique_ptr<Extension> extension) {
-  const std::lock_guard lock(mutex_);
-  extensions_.emplace(name, std::move(extension));
-}
-
 Extension* Partition::extension_for(const queue::Action& action) const {
   const auto* request = get_if<queue::ExtensionCall>(&action);
   if (request == nullptr) return nullptr;
-  const std::lock_guard lock(mutex_);
   const auto found = extensions_.find(request->extension);
   return found == extensions_.end() ? nullptr : found->second.get();
 }

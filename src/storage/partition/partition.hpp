@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "storage/partition/queue_service.hpp"
@@ -44,9 +43,6 @@ class Partition final : public gateway::Service {
   // Call once, before the first ExtensionCall.
   void start(const MakeExtensions& make) { extensions_ = make(*this); }
 
-  // Adds an extension under a new name while the partition serves.
-  void add_extension(const std::string& name, std::unique_ptr<Extension> extension);
-
   void call(queue::Caller caller, queue::Action action,
             std::shared_ptr<gateway::Call> call) override;
   void call_all(std::vector<gateway::Ask>& asks) override;
@@ -64,7 +60,6 @@ class Partition final : public gateway::Service {
   Extension* extension_for(const queue::Action& action) const;
 
   QueueService queues_;
-  mutable std::mutex mutex_;  // guards the map; its extensions stay until the partition closes
   Extensions extensions_;
 };
 

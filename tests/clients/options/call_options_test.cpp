@@ -34,10 +34,7 @@ JoinOptions join_in(Dialect dialect, OptionTexts texts = {}) {
 }
 
 TEST(CallOptions, EachDialectKeepsItsDefaults) {
-  EXPECT_FALSE(join_in(in_command).flow);
-  EXPECT_EQ(join_in(in_c).flow, FlowPolicy::automatic);
-  EXPECT_EQ(join_in(in_http).flow, FlowPolicy::drop);
-  EXPECT_EQ(join_in(in_http, {{"queue-group", "w"}}).flow, FlowPolicy::wait);
+  for (const auto dialect : {in_command, in_c, in_http}) EXPECT_FALSE(join_in(dialect).flow);
   EXPECT_TRUE(join_in(in_c).accept_anycast);
   EXPECT_FALSE(join_in(in_http).accept_anycast);
 }

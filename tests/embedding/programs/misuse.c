@@ -12,6 +12,9 @@
 
 #include <canopy/canopy.h>
 
+/* The released header lacks it. */
+int canopy_take_failures(canopy_node* node, uint64_t* failures);
+
 /* AddressSanitizer's allocator can deadlock in the child of a program with threads. */
 #ifdef __SANITIZE_ADDRESS__
 #define MAY_FORK 0
@@ -153,6 +156,7 @@ static void check_messages(canopy_node* node) {
   OK(canopy_publish(node, "nobody", "x", 1, OPTIONS("allow-empty"), WAIT));
   EXPECT(CANOPY_NO_SUCH_GROUP, canopy_flush(node, NULL, WAIT, &failures));
   TRUE(failures == 3);
+  EXPECT(CANOPY_NO_SUCH_GROUP, canopy_take_failures(node, NULL));
   OK(canopy_flush(node, NULL, WAIT, NULL));
 }
 

@@ -23,6 +23,7 @@ static void check_publishers(canopy_node* node) {
   canopy_node_free(bad);
   assert(canopy_flush(good, NULL, WAIT, &failures) == CANOPY_NO_SUCH_GROUP && failures == 1);
   canopy_node_free(good);
+  assert(canopy_take_failures(node, NULL) == CANOPY_NO_SUCH_GROUP);
 }
 
 static void* publish_to_nobody(void* node) {
@@ -30,21 +31,16 @@ static void* publish_to_nobody(void* node) {
   return NULL;
 }
 
-static void check_repeated_failures(canopy_node* node) {
-  canopy_node *taking, *flushing;
+static void check_taken_failures(canopy_node* node) {
   pthread_t helper;
   uint64_t failures;
-  assert(!canopy_publisher_open(node, &taking) && !canopy_publisher_open(node, &flushing));
+  assert(!canopy_take_failures(node, &failures) && failures == 0);
   assert(!pthread_create(&helper, NULL, publish_to_nobody, node) && !pthread_join(helper, NULL));
-  assert(!canopy_take_repeated_failures(taking, &failures) && failures == 0);
   assert(canopy_flush(node, NULL, WAIT, NULL) == CANOPY_NO_SUCH_GROUP);
-  assert(canopy_take_repeated_failures(taking, &failures) == CANOPY_NO_SUCH_GROUP && failures == 1);
-  assert(!canopy_take_repeated_failures(taking, NULL) && !canopy_flush(taking, NULL, WAIT, NULL));
-  assert(canopy_flush(flushing, NULL, WAIT, &failures) == CANOPY_NO_SUCH_GROUP && failures == 1);
-  assert(canopy_take_repeated_failures(node, NULL) == CANOPY_INVALID);
-  assert(canopy_take_repeated_failures(NULL, NULL) == CANOPY_INVALID);
-  canopy_node_free(taking);
-  canopy_node_free(flushing);
+  assert(canopy_flush(node, NULL, WAIT, &failures) == CANOPY_NO_SUCH_GROUP && failures == 1);
+  assert(canopy_take_failures(node, &failures) == CANOPY_NO_SUCH_GROUP && failures == 1);
+  assert(!canopy_flush(node, NULL, WAIT, NULL));
+  assert(canopy_take_failures(NULL, NULL) == CANOPY_INVALID);
 }
 
 static int result_of(canopy_call* call) {
@@ -73,7 +69,7 @@ int main(void) {
   assert(canopy_call_wait(NULL, 0) == CANOPY_INVALID);
   assert(!canopy_start_subscribe(node, "g", answering, WAIT, &silent, &call) && !result_of(call));
   check_publishers(node);
-  check_repeated_failures(node);
+  check_taken_failures(node);
   assert(!canopy_publish_confirmed(node, "g", "", 0, NULL, WAIT, &receipt));
   assert(strstr(receipt, "\"persisted\":false"));
   canopy_free(receipt);

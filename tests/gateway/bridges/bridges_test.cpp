@@ -170,7 +170,7 @@ TEST_F(BridgesTest, KeepTheMarkIfTheyStopWithALossThatIsNotStored) {
   add(prices, "jobs");
   queues_.error = queue::Error{queue::ErrorCode::invalid_parameter_value, "no"};
   publish("a");
-  EXPECT_TRUE(eventually([this] { return list().at(0).counts.lost == 1; }));
+  EXPECT_TRUE(eventually([this] { return list().at(0).problem == "no"; }));
   bridges_->stop({});
   EXPECT_TRUE(is_marked());
 }
@@ -257,16 +257,16 @@ TEST_F(BridgesTest, WhatComesFasterThanTheQueueTakesItIsDroppedAndCounted) {
   EXPECT_LE(queues_.largest, std::size_t{3} << 20);
 }
 
-TEST_F(BridgesTest, ABatchThatTheQueueRefusesForeverIsLostAndCounted) {
+TEST_F(BridgesTest, ABatchThatTheQueueRefusesIsSentAgain) {
   add(prices, "jobs");
   queues_.error = queue::Error{queue::ErrorCode::access_denied, "no"};
   publish("a");
-  EXPECT_TRUE(eventually([this] { return list().at(0).counts.lost == 1; }));
+  EXPECT_TRUE(eventually([this] { return list().at(0).problem == "no"; }));
   queues_.error.reset();
   publish("b");
-  EXPECT_TRUE(eventually([this] { return !queues_.bodies.empty(); }));
-  EXPECT_EQ(queues_.bodies, (std::vector<std::string>{"b"}));
-  EXPECT_EQ(queues_.bridges[0].counts.lost, 1U);
+  EXPECT_TRUE(eventually([this] { return queues_.bodies.size() == 2; }));
+  EXPECT_EQ(queues_.bodies, (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(queues_.bridges[0].counts.lost, 0U);
 }
 
 TEST_F(BridgesTest, EndWhenTheirQueueIsGone) {

@@ -186,7 +186,7 @@ TEST_F(ClientTest, manages_and_replays_a_durable_group) {
   const GroupName log = group("log");
   START(bool, node.async_create, log, GroupMode::durable).get();
   for (const std::string& text : numbers(0, 50)) publish(node, "log", text, {.id = text});
-  EXPECT_EQ(publish(node, "log", "again", {.id = "30"}).get().position, 31U);
+  EXPECT_EQ(publish(node, "log", "30", {.id = "30"}).get().position, 31U);
   Subscription reader =
       join(node, "log", {.from = ReplayStart{}, .consumer = "c", .until_end = true});
   EXPECT_EQ(read(reader, 10), numbers(0, 10));

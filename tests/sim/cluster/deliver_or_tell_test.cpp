@@ -22,6 +22,12 @@ class DeliverOrTell : public ClusterFixture {
               std::ranges::count_if(sent(), &SentRecord::acknowledged));
     EXPECT_FALSE(subscriber.record().losses.empty());
   }
+
+  void expect_all_acknowledged(const VirtualSubscriber& subscriber) {
+    cluster->run_for(failure_aftermath);
+    EXPECT_EQ(std::ssize(subscriber.record().received),
+              std::ranges::count_if(sent(), &SentRecord::acknowledged));
+  }
 };
 
 TEST_F(DeliverOrTell, APeersFirstPublishToALogKeepsItsPlaceBeforeACapturedOne) {
@@ -137,7 +143,8 @@ TEST_P(PausedRootMerges, TheOtherSideIsToldOfWhatItHasAcknowledged) {
   const VirtualSubscriber& subscriber = join(1, "g");
   publish_for(9500ms, 3, "g");
   cluster->pause(root, 1800ms);
-  expect_loss_told(subscriber);
+  // The smaller side of an ordered group acknowledges nothing before the merge.
+  GetParam() ? expect_all_acknowledged(subscriber) : expect_loss_told(subscriber);
 }
 
 TEST_F(DeliverOrTell, APartitionHidesAPatternsSubscriber) {
@@ -209,13 +216,13 @@ TEST_P(LostRival, ARootThatIsKilledAsItsPartitionHealsIsReported) {
   const NodeIndex rival = is_temporary ? second : first;
   ASSERT_FALSE(cluster->create(0, "g", {mode}));
   const VirtualSubscriber& subscriber = join(1, "g");
-  // An ordered group first waits for the majority.
   const Duration wait = mode == GroupMode::ordered ? 30s : 0s;
   cluster->cut({2, rival}, wait + 12s);
   cluster->run_for(wait + 10s);
   publish_for(1900ms, 2, "g");
   cluster->kill(rival);
-  expect_loss_told(subscriber);
+  // An ordered group waits for the majority, however long the partition lasts.
+  mode == GroupMode::ordered ? expect_all_acknowledged(subscriber) : expect_loss_told(subscriber);
 }
 
 // The parameter says whether the side that lacks the definition provides the root after the merge.
@@ -225,13 +232,13 @@ INSTANTIATE_TEST_SUITE_P(Roots, UnorderedSide, testing::Bool());
 TEST_P(UnorderedSide, ItsSubscribersAreToldOfTheOrderedMessagesOfTheOtherSide) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   cluster->cut(GetParam() ? std::vector<NodeIndex>{2, 3, root} : std::vector<NodeIndex>{2, 3}, 50s);
-  cluster->run_for(42s);  // until the minority no longer waits
+  cluster->run_for(42s);
   ASSERT_EQ(cluster->create(0, "g", {GroupMode::ordered}), errc::unconfirmed);
   const VirtualSubscriber& one = join(2, "g");
   const VirtualSubscriber& other = join(3, "g");
   publish_for(1s, 1, "g");
-  expect_loss_told(one);
-  expect_loss_told(other);
+  for (const VirtualSubscriber* subscriber : {&one, &other})
+    GetParam() ? expect_all_acknowledged(*subscriber) : expect_loss_told(*subscriber);
 }
 
 TEST_F(DeliverOrTell, RejoiningAtOnceReportsNothingFromBeforeTheJoin) {

@@ -271,25 +271,6 @@ TEST_F(OrderedOutage, StreamEndsWhileItsPublisherIsCutOff) {
   }
 }
 
-TEST_F(OrderedOutage, ALossIsReportedIfThePublisherDiesWhileItResends) {
-  config.overlay.scribe.pending_publishes_max = 4;
-  start_ring();
-  start_clients({}, {4, 7});
-  cluster->send(3, {name});
-  cluster->run_for(1s);
-  cluster->cut({3}, 40s);
-  cluster->run_for(35s);  // until it no longer waits for the majority
-  for (int count = 0; count < 500; ++count, cluster->run_for(10ms)) cluster->send(3, {name});
-  const std::size_t before = numbers(*readers[0]).size();
-  run_until([&] { return numbers(*readers[0]).size() > before; });
-  cluster->kill(3);
-  outlast(40s);
-  for (const VirtualSubscriber* reader : readers) {
-    EXPECT_GT(missing(*reader), 0U);
-    EXPECT_FALSE(reader->record().losses.empty());
-  }
-}
-
 TEST_F(OrderedOutage, PublishersResendWhatADeadRootHasNotPassedOn) {
   for (config.seed = 1; config.seed <= 8; ++config.seed) {
     SCOPED_TRACE(config.seed);
@@ -315,17 +296,33 @@ TEST_F(OrderedOutage, NewRootKeepsThePositionsThatOneMemberHas) {
   }
 }
 
-TEST_F(OrderedOutage, PublisherBeyondItsBudgetCausesAReport) {
+TEST_F(OrderedOutage, APublisherThatIsCutOffNeedsNoBudget) {
   config.overlay.scribe.retention_bytes_max = 2048;
   for (const NodeIndex publisher : {root, successor}) {
     start_ring();
     start_clients({publisher}, {4, 7});
-    // It waits for the majority for 30 s, and only then acknowledges its own messages.
+    // It waits for the majority, and so acknowledges nothing that it would have to resend.
     cluster->cut({publisher}, 40s);
     outlast(40s);
     expect_one_order();
-    EXPECT_GT(missing(*readers[0]), 0U);
+    EXPECT_EQ(missing(*readers[0]), 0U);
     TearDown();
+  }
+}
+
+TEST_F(OrderedOutage, OnlyOneOfTwoEqualSidesGoesOn) {
+  for (const NodeIndex peers : {2, 4}) {
+    for (const Duration length : {8s, 40s}) {
+      SCOPED_TRACE(testing::Message() << peers << " peers, " << length / 1s << " s");
+      start_ring(peers);
+      start_clients({}, {0, root});
+      cluster->cut(peers == 2 ? std::vector<NodeIndex>{0} : std::vector<NodeIndex>{0, 3}, length);
+      cluster->run_for(6s);  // until both sides have noticed
+      for (const NodeIndex node : {NodeIndex{0}, root}) stream_from(node);
+      outlast(length);
+      expect_no_loss();
+      TearDown();
+    }
   }
 }
 
@@ -347,7 +344,8 @@ TEST_F(OrderedOutage, LossesBeyondTheRetentionTimeAreReported) {
     cluster->cut({node}, 70s);
     outlast(70s);
     expect_one_order();
-    EXPECT_GT(missing(*readers[0]), 0U);
+    // A publisher that is cut off acknowledges nothing.
+    EXPECT_TRUE(node == root || (missing(*readers[0]) > 0U) == (node == 4)) << node;
     TearDown();
   }
 }

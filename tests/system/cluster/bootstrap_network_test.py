@@ -79,12 +79,34 @@ class NetworkTest(ClusterCase):
         self.wait_for_log(b, "advertised as 127.0.0.1:7400")
         for host in ("10.77.9.1", "10.77.9.2"):
             set_address(host)
+            self.assertEqual(b.wait(), 75)
+            b.restart()  # as its service manager does
             self.wait_for_log(b, f"advertised as {host}:7400")
             self.wait_for_log(b, f"nats://{host}:4222")
             self.wait_for_log(a, f"'b' ({host}:7400) joined")
         self.wait_for_ring(a, b)
         self.assertNotIn(("inbound", "error"), b.problems())
         self.assertEqual(b.stop(), 0)
+
+    def test_a_host_that_keeps_its_ipv6_address_notices_a_new_ipv4_one(self):
+        def ip(*words):
+            run(*b.before, "ip", *words[:3], "dev", "eth0", *words[3:], check=True)
+
+        a, b = self.hosts("ab")
+        old = f"{self.network.address(1)}/16"
+        ip("address", "add", "fd77::2/64", "nodad")
+        self.addCleanup(ip, "address", "del", "fd77::2/64")
+        ip("route", "add", "::/0")
+        b.listen = "[::]:7400"
+        a.launch()
+        b.launch(*b.data_flag, *joins([a]), "--limit-departure", "500ms")
+        self.wait_for_ring(a, b)
+        self.assertIn("[fd77::2]:7400", b.output())
+        ip("address", "del", old)
+        self.addCleanup(ip, "address", "add", old)
+        ip("address", "add", "10.77.9.1/16")
+        self.addCleanup(ip, "address", "del", "10.77.9.1/16")
+        self.assertEqual(b.wait(), 75)
 
     def test_a_peer_on_loopback_warns_when_it_joins_another_host(self):
         a, b = self.hosts("ab")

@@ -247,8 +247,7 @@ TEST(Daemon, RefusesWrongUsageInOneLine) {
       {"--config", "/"},
       {"--queue", "jobs"},
       {"--limit-request", "200MiB"},
-      {"--limit-history", "1"},
-      {"--limit-history", "128MiB"},  // more than of all groups
+      {"--limit-history", "128MiB", "--limit-histories", "64MiB"},  // more than of all groups
   };
   for (const auto& arguments : lines) {
     const Once once(arguments);

@@ -122,9 +122,9 @@ class Commands(DaemonCase):
         self.output("queue", "send", "crlf", "--lines", data=BOM + b"a\r\n\r\nb\rc \r\n")
         self.assertEqual(self.bodies("crlf"), ["a", "b\rc "])
         self.output("queue", "send", "crlf", "--lines", data="a\n".encode("utf-16"), status=1)
-        self.assertIn("line 1: the text is UTF-16", self.complaint)
+        self.assertRegex(self.complaint, "line 1.*UTF-16")
         self.output("publish", "crlf", "--lines", data="a\n".encode("utf-16"), status=1)
-        self.assertIn("line 1: the text is UTF-16", self.complaint)
+        self.assertRegex(self.complaint, "line 1.*UTF-16")
 
     def test_a_failed_send_can_be_resumed(self):
         lines = [b"\x1b" if number == 26 else b"%d" % number for number in range(1, 2001)]
@@ -134,7 +134,7 @@ class Commands(DaemonCase):
         self.assertEqual(self.bodies("resume"), sorted(str(n) for n in range(1, unread) if n != 26))
 
     def test_escaping_into_a_pipe_is_reported(self):
-        for body, warns in (("C:\\temp", False), ("a\tb", True)):
+        for body, warns in (("C:/temp", False), ("C:\\temp", True), ("a\tb", True)):
             self.output("queue", "send", "escapes", body)
             self.output("queue", "receive", "escapes", "--delete")
             self.assertEqual("--json" in self.complaint, warns)

@@ -121,10 +121,10 @@ class Actions(BrowserCase):
             self.fill("main", attributes=f"kind: {kind}", Message=message)
             self.press("Publish")
             self.see("Published as")
-        self.see_figures({"Published": "2", "Dropped": "2", "Filtered": "1", "Delivered": "1",
-                          "Retried": "0"})
+        self.see_figures({"Published": "2", "Dropped": "0", "Filtered": "1", "Delivered": "1",
+                          "Backlog": "2"})
         self.assertEqual((self.bodies(closed), self.bodies(admitted)), ([], ["wanted"]))
-        self.see("2 messages dropped. Last error", "#summary")
+        self.see("Last error", "#summary")
         self.see(queue_arn("closed"), "#summary")
         self.press("Edit…")
         self.submit("was saved", DisplayName=MARKUP)
@@ -152,7 +152,7 @@ class Actions(BrowserCase):
         self.see(MARKUP, "#subscriptions")
 
         self.press("Topics")
-        self.see("ordershas dropped messages2", "#topics")
+        self.see("orders0", "#topics")
         self.press("orders")
         self.press("Delete…")
         self.submit("was deleted")

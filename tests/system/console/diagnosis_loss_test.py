@@ -47,7 +47,7 @@ class Losses(DiagnosisCase):
         a.cli("access", "orders", "--allow-join", "peer:expiry")
         self.assert_diagnosis(a, ["loss warning"], "not named here.* has missed")
         self.assertNotIn("billing", a.cli("doctor"))
-        a.cli("join", "orders", "--consumer", "billing", "--until-end")
+        a.cli("join", "orders", "--consumer", "billing", "--until-end", status=1)
         self.assert_healthy(a)
 
     def test_a_running_reader_that_the_retention_overtakes(self):
@@ -66,16 +66,11 @@ class Losses(DiagnosisCase):
 
     def test_rises_are_logged_although_nobody_asks(self):
         a = self.daemon("rises", *GATEWAY, "--limit-http-streams", "1")
-        a.cli("queue", "create", "q", "--attribute", "MaximumMessageSize=1024")
-        a.cli("bridge", "add", "g", "q")
         self.events(a, "other")
         self.assertNotEqual(a.call(group_path("other", "events"))[0], 200)
-        a.publish("g", "x" * 1025)
-        for counter in ("bridge.refused", "http.connections_refused"):
-            until(lambda: f"({counter} rose by 1)" in a.output(), a.log_tail)
-        self.assert_diagnosis(a, ["loss warning", "limit warning"],
-                              "(?s)bridges refused.*'g' to 'q'.*--limit-http-streams")
-        self.assert_alerts([scrape([a])], [LOST, "CanopyLimitReached"])
+        until(lambda: "(http.connections_refused rose by 1)" in a.output(), a.log_tail)
+        self.assert_diagnosis(a, ["limit warning"], "--limit-http-streams")
+        self.assert_alerts([scrape([a])], ["CanopyLimitReached"])
         a.call(group_path("other", "events"))
         self.assertIn("http.connections_refused rose by 2", a.cli("status"))
 

@@ -15,13 +15,14 @@ from support.web_case import GATEWAY
 
 WARNING = "CanopyDoctorWarning"
 SHARED = (*GATEWAY, "--queue-scope", "ring")
+SEPARATE = (*GATEWAY, "--queue-scope", "local")
 
 
 class Peers(DiagnosisCase):
     def test_a_rolling_restart_raises_nothing(self):
         addresses = {name: f"127.0.0.1:{free_port()}" for name in ("r1", "r2", "r3")}
         seeds = [word for address in addresses.values() for word in ("--join", address)]
-        peers = [self.daemon(name, *seeds, *GATEWAY, listen=address, ready=False)
+        peers = [self.daemon(name, *seeds, *SEPARATE, listen=address, ready=False)
                  for name, address in addresses.items()]
         self.wait_for_ring(*peers)
         self.assert_healthy(*peers)
@@ -47,7 +48,7 @@ class Peers(DiagnosisCase):
     def test_a_crashed_peer_is_reported_until_it_is_forgotten(self):
         a = self.daemon("a")
         b, c, e = (self.daemon(name, "--join", a.address) for name in "bce")
-        d = self.daemon("d", "--join", a.address, *GATEWAY)
+        d = self.daemon("d", "--join", a.address, *SEPARATE)
         self.wait_for_ring(a, b, c, d, e)
         self.leave(d)
         self.leave(e)
@@ -229,17 +230,11 @@ class Gateways(DiagnosisCase):
         self.assert_diagnosis(a, [])
         a.cli("queue", "rm", "billing")
         self.assert_diagnosis(a, ["subscription warning"], "orders.*'billing' does not exist")
-        before = scrape([a])
         a.cli("topic", "publish", "orders", "x")
-        until(lambda: a.metrics()["canopy_topic_dropped_total"] == 1)
-        self.assert_diagnosis(a, ["subscription warning", "loss warning"],
-                              "orders to .*billing has failed")
-        self.assert_alerts([before, scrape([a])],
-                           [WARNING, "CanopyTopicDropping", "CanopyMessagesLost"], ever=True)
-        (listed,) = a.ok("/v1/gateway/SNS.ListSubscriptionsByTopic",
-                         {"TopicArn": "arn:aws:sns:us-east-1:000000000000:orders"})["Subscriptions"]
-        a.cli("topic", "unsubscribe", listed["SubscriptionArn"])
-        self.assert_diagnosis(a, ["loss warning"], "topic.dropped rose by 1.*:orders")
+        until(lambda: a.metrics()["canopy_topic_retried_total"] > 0)
+        self.assertEqual(a.metrics()["canopy_topic_dropped_total"], 0)
+        a.cli("queue", "create", "billing")
+        until(lambda: a.metrics()["canopy_topic_delivered_total"] == 1)
 
     def test_a_queue_whose_policy_refuses_the_topic(self):
         keys = self.folder / "keys"
@@ -288,11 +283,6 @@ class Gateways(DiagnosisCase):
         self.assert_diagnosis(a, [])
         self.leave(store)
         self.assert_diagnosis(a, ["durable error", "bridge warning"], "from 'g' to 'q'.*'logs'")
-
-    def test_a_gateway_with_local_queues_beside_one_that_shares(self):
-        a = self.daemon("sharing", *SHARED, "--cluster", "c")
-        b = self.daemon("local", *GATEWAY, "--cluster", "c", "--join", a.address)
-        self.assert_diagnosis(b, ["storage error"], "'local' .* embedded .*'sharing' in the ring")
 
     @slow
     def test_two_queues_of_one_name_and_a_missing_gateway(self):

@@ -163,7 +163,7 @@ class UntilEnd(ConsumerCase):
         self.assertEqual(self.to_end("--last"), ["3000"])
         self.assertEqual(self.to_end(*CONSUMER, "--count", 5), numbers(1, 5))
         self.assertEqual((self.to_end(*CONSUMER), self.position()), (numbers(6, 3000), 3000))
-        self.assertEqual((self.to_end(*CONSUMER), self.to_end()), ([], []))
+        self.assertEqual((self.to_end(*CONSUMER), self.to_end()), ([], numbers(1, 3000)))
         self.store.cli("create", "empty", "--mode", "durable")
         self.assertEqual(self.to_end("empty", "--from", 1, "--raw"), numbers(1, 3000))
 
@@ -174,7 +174,9 @@ class UntilEnd(ConsumerCase):
         self.wait(lambda: self.store.query("history", "brief")["first"] == 6)
         self.store.cli("join", "brief", "--until-end", "--fail-on-loss", *CONSUMER, status=1)
         self.assertEqual(self.position(group="brief"), 0)
-        _, gap = map(json.loads, self.to_end("--json", *CONSUMER, group="brief"))
+        result = self.store.try_cli("join", "brief", "--until-end", "--json", *CONSUMER)
+        self.assertEqual(result.returncode, 1)
+        gap = json.loads(result.stdout.splitlines()[1])
         self.assertEqual([gap["first"], gap["last"], self.position(group="brief")], [1, 5, 5])
 
     def test_later_messages_and_a_reconnection_do_not_move_the_end(self):

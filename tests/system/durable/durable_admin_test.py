@@ -22,8 +22,10 @@ def run(peer, *words):
 
 
 def replay(peer, count, *more):
-    lines = peer.cli("--json", "join", "g", "--count", count, *more).splitlines()
-    return [json.loads(line) for line in lines[1:]]
+    result = peer.try_cli("--json", "join", "g", "--count", count, *more)
+    events = [json.loads(line) for line in result.stdout.splitlines()[1:]]
+    assert result.returncode == any(event["event"] == "gap" for event in events), result
+    return events
 
 
 def iso(unix_ms):
@@ -174,7 +176,7 @@ class Embedded(Managing, ClusterCase):
                                ("--allow-join", "anyone", "access list")):
             self.assertIn(f"exists with another {text}", store.cli(*create, *setting, status=1))
         kept = store.query(*create)
-        self.assertEqual((kept["max_age_ms"], kept["max_size"]), (7 * DAY_MS, 1 << 20))
+        self.assertEqual((kept["max_age_ms"], kept["max_size"]), (0, 1 << 20))
 
     def test_a_time_that_has_not_come_is_awaited_briefly_or_refused(self):
         _, plain = self.pair()

@@ -76,8 +76,9 @@ class Embedded(Peers, ClusterCase):
         store, plain = self.pair("--max-size", "3KiB")
         for line in numbers(1, 10, 1000):
             plain.cli("publish", "g", line)
-        _, gap, message = map(json.loads, plain.cli(
-            "--json", "join", "g", "--from", 2, "--count", 1).splitlines())
+        result = plain.try_cli("--json", "join", "g", "--from", 2, "--count", 1)
+        self.assertEqual(result.returncode, 1)
+        _, gap, message = map(json.loads, result.stdout.splitlines())
         self.assertEqual([gap["first"], gap["last"], gap["cause"], message["position"]],
                          [2, 7, "expired", 8])
         store.cli("create", "brief", "--mode", "durable", "--max-age", "200ms")

@@ -101,7 +101,7 @@ class Subjects(Peers, ClusterCase):
         first, second = (
             subprocess.run(self.plain.client("join", "g", "--consumer", "c", "--until-end"),
                            capture_output=True, text=True, check=True).stderr for _ in range(2))
-        self.assertRegex(first, "created the consumer 'c' of g, starting at #4.*--from earliest")
+        self.assertRegex(first, "created the consumer 'c' of g, starting at #1")
         self.assertNotIn("created", second)
 
     def test_an_error_names_the_log(self):

@@ -9,8 +9,8 @@ from support.cluster_case import ClusterCase, PostgresCase
 from support.waiting import DEADLINE_S
 
 
-def place(peer, key, text="x"):
-    result = peer.query("publish", "g", text, "--id", key)
+def place(peer, key):
+    result = peer.query("publish", "g", key, "--id", key)
     return result["position"], result.get("duplicate", False)
 
 
@@ -23,14 +23,14 @@ class Embedded(Peers, ClusterCase):
         self.plain.cli("create", "g", "--mode", "durable")
         worker = Follower(self, self.store, "worker", "g", "--queue-group", "q")
         self.assertIn("stored at #1", self.plain.cli("publish", "g", "a", "--id", "a"))
-        self.assertEqual([place(self.store, "b", "b"), place(self.store, "a")],
+        self.assertEqual([place(self.store, "b"), place(self.store, "a")],
                          [(2, False), (1, True)])
-        self.assertEqual(place(self.plain, "c", "c"), (3, False))
+        self.assertEqual(place(self.plain, "c"), (3, False))
         self.wait(lambda: "c" in worker.payloads())
         self.assertEqual(worker.payloads(), [*"abc"])
         self.restart(self.store)
         self.restart(self.plain)
-        self.assertEqual(self.plain.cli("publish", "g", "x", "--id", "b"),
+        self.assertEqual(self.plain.cli("publish", "g", "b", "--id", "b"),
                          "g already has a message with this id, at #2\n")
         self.assertEqual(take(self.plain, 3, "--from", 1), [*"abc"])
         self.plain.cli("delete", "g")
@@ -67,7 +67,7 @@ class Embedded(Peers, ClusterCase):
             self.assertEqual([json.loads(events.readline())["event"] for _ in range(2)],
                              ["joined", "no_last"])
 
-    def test_an_import_fails_if_it_skips_a_line_that_is_not_stored(self):
+    def test_an_import_fails_at_a_line_that_differs_from_the_stored_one(self):
         def run(name, key, text):
             result = subprocess.run(self.plain.client("publish", name, "--lines", "--id", key),
                                     input=text, text=True, capture_output=True)
@@ -75,23 +75,20 @@ class Embedded(Peers, ClusterCase):
 
         self.plain.cli("create", "g", "--mode", "durable", "--subjects", "g.>")
         for name in "g", "g.a":
-            for text in "one\nsix", "one\nsix", "one\nten\nthr":
+            for text in "one\nsix", "one\nsix", "one\nsix\nthr":
                 self.assertEqual(run(name, name, text), "0 ")
             for _ in range(2):
                 self.assertRegex(run(name, name, "one\nsix\nthree\nfour\n"),
-                                 "^1 .*line 3 was skipped.* 3 of its 5 bytes")
-            self.assertRegex(run(name, name, "one\nsi"), "^1 .*line 2 is truncated")
-            self.assertRegex(run("g.b", name, "one\n"), "^1 .*another subject")
-        self.assertEqual(self.plain.query("history", "g")["last"], 8)
-        # This is more than the command compares at a time.
+                                 "^1 .*line 3: not stored")
+            self.assertRegex(run(name, name, "one\nsi"), "^1 .*line 2: not stored")
+            self.assertRegex(run("g.b", name, "one\n"), "^1 .*line 1: not stored")
+        self.assertEqual(self.plain.query("history", "g")["last"], 6)
         whole = "".join(f"{number:0999}\n" for number in range(20_000))
         for _ in range(2):
             self.assertEqual(run("g", "long", whole[:19_000_500]), "0 ")
         for _ in range(2):
-            self.assertRegex(run("g", "long", whole), "^1 .*line 19001 was skipped")
-        self.plain.cli("create", "closed", "--mode", "durable", "--allow-join", "peer:nobody")
-        self.assertEqual(run("closed", "i", "one\n"), "0 ")
-        self.assertRegex(run("closed", "i", "one\n"), "^0 .*warning: cannot compare")
+            self.assertRegex(run("g", "long", whole), "^1 .*line 19001: not stored")
+        self.assertEqual(self.plain.query("history", "g")["last"], 6 + 19_001)
 
     def kill_while_publishing(self, name, *settings):
         count, kills = (600_000, 10) if FULL else (20_000, 2)

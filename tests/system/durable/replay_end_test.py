@@ -27,10 +27,10 @@ class Until(Peers, ClusterCase):
         self.middle = iso(time.time())
         publish(self.store, numbers(6, 9))
 
-    def replay(self, *words):
+    def replay(self, *words, status=0):
         result = subprocess.run(self.store.client("join", "g", *words), capture_output=True,
                                 text=True, timeout=DEADLINE_S, check=False)
-        self.assertEqual(result.returncode, 0, result)
+        self.assertEqual(result.returncode, status, result)
         self.complaint = result.stderr
         return [line.split("\t")[-1] for line in result.stdout.splitlines()]
 
@@ -70,7 +70,7 @@ class Until(Peers, ClusterCase):
         self.store.cli("purge", "g", "--before", 8)
         self.assertEqual(self.replay(*EARLIEST, "--until", 3), [])
         self.assertEqual(self.replay(*EARLIEST, "--until", self.middle), [])
-        events = list(map(json.loads, self.replay("--from", 2, "--until", 4, "--json")))
+        events = list(map(json.loads, self.replay("--from", 2, "--until", 4, "--json", status=1)))
         self.assertEqual([(each["event"], each["first"], each["last"]) for each in events[1:]],
                          [("gap", 2, 4)])
         self.store.cli("join", "g", "--from", 2, "--until", 4, "--fail-on-loss", status=1)

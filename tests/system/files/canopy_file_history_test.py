@@ -22,7 +22,7 @@ class HistoryCase(FileCase):
         return self.send(*(self.work / source).iterdir(), *flags, status=status)
 
     def activate(self, *words, status=0):
-        return self.ask(self.first, "file", "activate", self.group, *words, status=status)
+        return self.transfer("activate", *words, status=status)
 
     def withdraw(self, name):
         self.canopy(self.first, "file", "withdraw", self.group, name)

@@ -42,7 +42,7 @@ class OwnData(FileCase):
         return self.send(self.make("app/code", 100).parent, "--replace", *flags, status=status)
 
     def activate(self, *words, status=0):
-        return self.ask(self.first, "file", "activate", self.group, *words, status=status)
+        return self.transfer("activate", *words, status=status)
 
     def assert_texts(self, texts):
         self.assertEqual({name: (self.live / name).read_text() for name in texts}, texts)
@@ -111,7 +111,7 @@ class OwnData(FileCase):
         for name in (".env", "conf"):
             self.write(f"app/{name}", "sent")
         for flags in ([], ["--replace"]):
-            self.send(self.make("app/code").parent, *flags)
+            self.send(self.make("app/code").parent, *flags, status=1)
             self.assertIn("is not current: 'app/.env', 'app/conf' differ", self.complaint)
             self.assert_texts({".env": "mine", "conf": "mine"})
             self.assertTrue(snapshot(self.live / "code") == snapshot(self.work / "app/code"))

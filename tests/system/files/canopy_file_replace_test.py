@@ -195,8 +195,11 @@ class RandomDeployments(FileCase):
 
     def finish(self, process, *statuses):
         self.wait_for(lambda: not process.is_running(), f"{process.name} to end")
+        result = json.loads(["{}", *process.output().splitlines()][-1])
+        if any("not current" in warning for warning in result.get("warnings", ())):
+            statuses = {1, *statuses} - {0}
         self.assertIn(process.process.returncode, statuses, process.log_tail())
-        return json.loads(["{}", *process.output().splitlines()][-1])
+        return result
 
     def ask_status(self):
         return self.finish(self.start_command("status", "--verify"), 0, 1)

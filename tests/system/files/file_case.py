@@ -1,7 +1,9 @@
 """What the tests of `canopy file` share: three daemons, and a folder for each test."""
 
+import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 
@@ -73,8 +75,17 @@ class FileCase(CanopyCase):
         except Exception as error:
             raise process.failure(f"did not print {text!r}") from error
 
+    def transfer(self, verb, *words, status=0):
+        """A transfer that works has the status 1 if and only if a host is not current."""
+        command = self.first.client("file", verb, self.group, *words, "--json")
+        result = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S)
+        self.complaint = result.stderr
+        is_behind = re.search(r"warning: .* not current", self.complaint) is not None
+        self.assertEqual(result.returncode, status or int(is_behind), result)
+        return json.loads(result.stdout)
+
     def send(self, *words, status=0):
-        return self.ask(self.first, "file", "send", self.group, *words, status=status)
+        return self.transfer("send", *words, status=status)
 
     def start_send(self, *words):
         return self.start("send", self.first.client("file", "send", self.group, *words))

@@ -111,10 +111,10 @@ class BusyWorkerTest(WorkerCase):
         self.gate.touch()
         self.assert_done_once([*jobs, "last"], worker, other)
 
-    def test_only_a_mistyped_command_hands_its_job_back(self):
+    def test_a_command_that_fails_hands_its_job_back(self):
         other = self.subscribe(self.first, "--queue-group", "w")
         expected = 0
-        for script, done in ("no-such-tool", 10), ("if true; then no-such-tool; fi", 9):
+        for script, done in ("no-such-tool", 10), ("if true; then no-such-tool; fi", 10):
             worker = self.subscribe(self.last, "--queue-group", "w", "--exec", script)
             self.send(10)
             self.assertEqual(worker.wait(DEADLINE_S), 1)

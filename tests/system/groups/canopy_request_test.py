@@ -239,7 +239,8 @@ class RequestTest(CanopyCase):
     def test_a_missing_reply_is_reported_beside_the_others(self):
         with self.running(self.first, "reply", "yes"), \
              self.running(self.second, "reply", "--exec", "sleep 1000"):
-            self.assertEqual(self.request("x", "--all", "--timeout", "3"), "peer-1\tyes\n")
+            self.assertEqual(self.request("x", "--all", "--timeout", "3", status=1),
+                             "peer-1\tyes\n")
             self.assertIn("not every member has replied in time", self.complaint)
 
     @unittest.skipIf(os.environ.get("CANOPY_SANITIZE"), "a sanitizer needs descriptors of its own")

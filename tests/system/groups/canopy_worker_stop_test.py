@@ -90,7 +90,7 @@ class WorkerStopTest(WorkerCase):
         self.assertEqual(failing.wait(DEADLINE_S), 1)
         other = self.subscribe(self.first, *QUEUE)
         killed.kill()
-        self.assert_done_once(jobs[1:], other)
+        self.assert_done_once(jobs, other)
 
     def test_the_last_worker_reports_what_is_lost(self):
         for join, publish in self.ways():

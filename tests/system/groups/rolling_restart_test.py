@@ -49,6 +49,7 @@ class RollingRestart(ClusterCase):
             daemon.url = f"http://{self.host}:{17600 + number}"
             daemon.launch(*daemon.data_flag, *(joins(self.daemons[:1]) if number else []),
                           "--gateway", f"{self.host}:{daemon.port}", "--allow-anonymous",
+                          "--queue-scope", "local",
                           "--http", daemon.url.removeprefix("http://"), "--http-allow-anonymous")
             self.wait_for_log(daemon, "active in the ring")
         self.wait(lambda: all(daemon.succeeds("queue", "ls") for daemon in self.daemons))

@@ -12,8 +12,6 @@ from harness.process import suspend
 from support.waiting import DEADLINE_S, until
 from support.web_case import GATEWAY, TOKENS, WebCase, group_path
 
-WEEK_MS = 7 * 86_400_000
-
 
 def remotely(peer, *words):
     return subprocess.run([BIN / "canopy", "--server", f"http://127.0.0.1:{peer.port}", *words],
@@ -63,10 +61,10 @@ class Lists(WebCase):
         size = self.a.ok(group_path("x.log", "history"))["bytes"]
         expected = {"complete": True, "missing": [], "reasons": {}, "groups": [
             {"group": "x.empty@them", "mode": "durable", "root": root("x.empty@them"),
-             "place": "peer:b", "gateway": "b", "max_age_ms": WEEK_MS, "max_size": 1 << 20,
+             "place": "peer:b", "gateway": "b", "max_age_ms": 0, "max_size": 1 << 20,
              "bytes": 0, "first": 1, "last": 0, "consumers": {}},
             {"group": "x.log", "mode": "durable", "root": root("x.log"), "place": "peer:a",
-             "gateway": "a", "max_age_ms": WEEK_MS, "max_size": 0, "bytes": size, "first": 1,
+             "gateway": "a", "max_age_ms": 0, "max_size": 0, "bytes": size, "first": 1,
              "last": 5, "consumers": {"slow": {"behind": 4, "expired": 0}}},
             {"group": "x.ordered", "mode": "ordered", "root": root("x.ordered")}]}
         self.assertEqual(self.c.ok("/v1/groups?all=true&prefix=x.", token="inspect"), expected)
@@ -94,7 +92,7 @@ class Lists(WebCase):
         for row in (local(self.c), remote(self.a), remote(self.c, other)):
             self.assertEqual(row.keys() - {"group", "mode", "root", "place", "gateway"},
                              {"max_age_ms", "max_size", "restricted"})
-        self.assertNotIn("secret", self.a.ok("/metrics"))
+        self.assertNotIn('"secret', self.a.ok("/metrics"))
 
     def test_bad_parameters_are_refused(self):
         self.assert_refused(self.c.call("/v1/groups?all=true&after=zz"), 400, "previous page")

@@ -67,8 +67,8 @@ class HttpApi(WebCase):
             self.assertEqual([int(resumed.next()["payload"]) for _ in range(seen, 101)],
                              list(range(seen, 101)))
 
-    def test_a_best_effort_group_reports_what_was_missed(self):
-        events = self.events(self.b, "news")
+    def test_without_a_cursor_a_best_effort_group_reports_what_was_missed(self):
+        events = self.events(self.b, "news", "?cursor=false")
         self.a.ok("/v1/groups/news/batch?ack=members", batch(range(10)))
         for _ in range(3):
             events.next()
@@ -90,12 +90,13 @@ class HttpApi(WebCase):
     def test_only_a_willing_subscriber_takes_an_anycast(self):
         self.events(self.a, "jobs")
         self.assert_refused(self.a.call("/v1/groups/jobs/messages?to=one", "x"), 503, "no member")
-        worker = self.events(self.b, "jobs", "?anycast=true")
+        worker = self.events(self.b, "jobs", "?anycast=true&at_most_once=true")
         self.assertEqual(self.a.publish("jobs", "job", "?to=one")["member"], "b")
         self.assertEqual(worker.next()["payload"], "job")
 
     def test_patterns(self):
-        one, many = [self.events(self.b, name, "?pattern=true") for name in ("shop.*", "shop.>")]
+        one, many = [self.events(self.b, name, "?pattern=true&cursor=false")
+                     for name in ("shop.*", "shop.>")]
         for group in ("shop.eu.paid", "shop.us"):
             self.a.publish(group, "x")
             self.assertEqual(many.next()["group"], group)

@@ -25,8 +25,9 @@ class Durable(WebCase):
         commit = group_path("g", "commit") + "?consumer=c&position="
         self.a.ok(commit + stream.last_id, "", token="work")
         self.assert_refused(self.a.call(commit + stream.last_id + "0", ""), 400, "position")
-        self.assertEqual(self.events(self.a, "g", "?consumer=c").next()["payload"], "b")
         stream.next()
+        stream.close()
+        self.assertEqual(self.events(self.a, "g", "?consumer=c").next()["payload"], "b")
         resumed = self.events(self.a, "g", "?from=1", headers={"Last-Event-ID": stream.last_id})
         self.assertEqual(resumed.next()["payload"], "c")
         history = self.a.ok(group_path("g", "history"))
@@ -71,7 +72,9 @@ class Durable(WebCase):
     def test_an_id_is_stored_once_also_within_a_batch(self):
         self.a.cli("create", "once", "--mode", "durable")
         self.assertNotIn("duplicate", self.a.publish("once", "a", "?id=a"))
-        self.assertTrue(self.a.publish("once", "again", "?id=a")["duplicate"])
+        self.assertTrue(self.a.publish("once", "a", "?id=a")["duplicate"])
+        self.assert_refused(self.a.call(group_path("once", "messages") + "?id=a", "other"), 409,
+                            "another message")
         messages = [{"payload": text, "id": text} for text in "babc"] + [{"payload": "d"}]
         results = self.a.ok(group_path("once", "batch"), {"messages": messages})["results"]
         self.assertEqual([(one["position"], "duplicate" in one) for one in results],

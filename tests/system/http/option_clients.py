@@ -123,6 +123,8 @@ class Http:
 
     @contextlib.contextmanager
     def join(self, group, options):
+        takes_jobs = options.get("queue_group") or options.get("anycast")
+        options = options | {"at_most_once": True} if takes_jobs else options
         with self.open(group, "events", options) as response:
             events = Events(response)
             yield lambda: next_payload(events.next)
@@ -159,7 +161,7 @@ class WebSocket:
 
     @contextlib.contextmanager
     def join(self, group, options):
-        confirms = "prefetch" in options
+        confirms = not {"prefetch", "queue_group", "anycast"}.isdisjoint(options)
         with self.called(op="subscribe", group=group, confirm=confirms, **options) as socket:
             def payloads():
                 for count in range(1, sys.maxsize):
@@ -234,7 +236,10 @@ class C:
     def publish(self, group, text, options):
         self.check(self.lib.canopy_publish(self.node, group.encode(), text.encode(),
                                            ctypes.c_size_t(len(text)), self.texts(options), 0))
-        self.check(self.lib.canopy_flush(self.node, None, DEADLINE_MS, None))
+        try:
+            self.check(self.lib.canopy_flush(self.node, None, DEADLINE_MS, None))
+        finally:
+            self.lib.canopy_take_failures(self.node, None)
 
     def receive(self, subscription):
         descriptor, events, code = ctypes.c_int(), ctypes.POINTER(EventList)(), self.TIMED_OUT
@@ -278,7 +283,10 @@ class Python:
 
     def publish(self, group, text, options):
         self.call(self.node.publish, options, group, text)
-        self.call(self.node.flush, {})
+        try:
+            self.call(self.node.flush, {})
+        finally:
+            self.node.take_failures()
 
     @contextlib.contextmanager
     def join(self, group, options):

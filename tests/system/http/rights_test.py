@@ -47,10 +47,11 @@ ACTIONS = [
     Action(WATCHERS, "app.log", "subscribe?from=1", "join {} --from 1"),
     Action(INBOX_WATCHERS, "_INBOX.#", "subscribe", "join {}", "SUB {} 1",
            dict.fromkeys(("nats", "server"), INBOX_WATCHERS | {"publish"})),
-    Action(WORKERS, "app.#", "subscribe?queue_group=q", "join {} --queue-group q", "SUB {} q 1"),
-    Action(WORKERS, "app.#.*", "subscribe?queue_group=q&pattern=true",
+    Action(WORKERS, "app.#", "subscribe?queue_group=q&at_most_once=true",
+           "join {} --queue-group q", "SUB {} q 1"),
+    Action(WORKERS, "app.#.*", "subscribe?queue_group=q&pattern=true&at_most_once=true",
            "join {} --pattern --queue-group q", "SUB {} q 1"),
-    Action(WORKERS, "app.anycast#", "subscribe?anycast=true", "join {}"),
+    Action(WORKERS, "app.anycast#", "subscribe?anycast=true&at_most_once=true", "join {}"),
     Action(WORKERS, "app.#", "subscribe?requests=1", "reply {} pong"),
     Action(WORKERS, "app.log", "subscribe?consumer=c", "join {} --consumer c"),
     Action(WORKERS, "app.log", "commit?consumer=c&position={at}",
@@ -190,7 +191,7 @@ class Table(RightsCase):
 
     def test_each_right_against_each_action_in_each_protocol(self):
         self.enterContext(self.command("admin", "reply app.served pong"))
-        self.events(self.peer, "app.served", "?anycast")
+        self.events(self.peer, "app.served", "?anycast&at_most_once")
         attempts = [(action, protocol, rights) for action in ACTIONS
                     for protocol in ("http", "websocket", "nats", "server")
                     for rights in self.rights_to_try(action, protocol)]
@@ -364,9 +365,10 @@ class Lists(RightsCase):
     def test_a_list_that_becomes_one_name_gets_a_warning(self):
         for words in (["create", "l1", "--allow-join", "peer:a peer:b"],
                       ["create", "l2", "--mode", "durable", "--subjects", "a;b"],
-                      ["publish", "app.log", "x", "--header", "a=1,b=2"],
                       ["queue", "send", "jobs", "x", "--attribute", "a=1,b=2"]):
             self.assertIn("is taken as one", self.run_program(*self.peer.client(*words)).stderr)
+        self.assertIn("one header or several",
+                      self.peer.cli("publish", "app.log", "x", "--header", "a=1,b=2", status=2))
         with self.command("", "join a,b") as (_, line):
             self.assertIn("is taken as one", line)
         for words in (["--group-operators", "peer:a;peer:b"],

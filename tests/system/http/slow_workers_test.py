@@ -17,7 +17,7 @@ class SlowWorkers(WebCase):
     def test_no_job_is_dropped(self):
         peer = self.start("a", "--nats", "127.0.0.1:0", "--nats-allow-anonymous",
                           "--flow-period", "100ms", "--flow-wait-timeout", "100ms")
-        stream = self.events(peer, "http", "?queue_group=w")
+        stream = self.events(peer, "http", "?queue_group=w&at_most_once=true")
         nats = RawNats(re.search(r"nats://[\d.:]+", peer.output())[0])
         self.addCleanup(nats.close)
         nats.connect()

@@ -115,9 +115,9 @@ class Verbs(WebCase):
 
     def test_create_accepts_the_settings_that_the_group_has(self):
         over_control(self.b, "create", "settled", mode="durable", join="peer:a,peer:b")
-        limits = {"existed": True, "max_age_ms": 7 * 86_400_000, "max_size": 0}
+        limits = {"existed": True, "max_age_ms": 0, "max_size": 0}
         for call in PROTOCOLS:
-            self.assertEqual(call(self.a, "create", "settled", mode="durable", max_age="7d",
+            self.assertEqual(call(self.a, "create", "settled", mode="durable", max_age="0",
                                   join="peer:b,peer:a"), limits)
 
     def test_verbs_without_a_group(self):

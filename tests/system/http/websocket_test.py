@@ -7,6 +7,7 @@ import signal
 import ssl
 import time
 import unittest
+from unittest import mock
 
 from harness.full_run import FULL
 from support.waiting import DEADLINE_S, until
@@ -65,7 +66,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         for job in ("done", "open"):
             self.a.publish("recalled", job)
             self.assertEqual((await first.next())["payload"], job)
-        await second.ok("subscribe", group="recalled", queue_group="w")
+        await second.ok("subscribe", group="recalled", queue_group="w", at_most_once=True)
         leaving.process.terminate()
         self.assertEqual(await first.next(), {"event": "recall", "subscription": "recalled"})
         await first.send("confirm", subscription="recalled", count=1)
@@ -86,7 +87,8 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         for i in range(1, 20):
             sent = await writer.ok("publish", group=f"g{i}", payload="é", headers={"K": "v"})
             self.assertEqual(await reader.next(), {
-                "event": "message", "subscription": f's"{i}', "group": f"g{i}", "id": sent["id"],
+                "after": mock.ANY, "event": "message", "subscription": f's"{i}',
+                "group": f"g{i}", "id": sent["id"],
                 "headers": [{"key": "K", "value": "v"}], "payload": "é"})
         await reader.socket.close()
         self.assertEqual(await reader.closed(), 1000)
@@ -107,17 +109,31 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
                                                    "after": f"{epoch}-3", "subscription": "g"})
             await client.ok("commit", group="g", consumer="c", position=f"{epoch}-{position}")
 
+    async def test_a_client_resumes_exactly_after_any_message_of_a_batch(self):
+        peer = self.start("resuming")
+        reader = await self.connect(peer)
+        await reader.ok("subscribe", group="run")
+        sent = [str(number) for number in range(200)]
+        peer.ok("/v1/groups/run/batch", {"messages": [{"payload": text} for text in sent]})
+        events = [await reader.next() for _ in sent]
+        for stop in 0, 1, 127, 128, 198:
+            again = await self.connect(peer)
+            await again.ok("subscribe", group="run", after=events[stop]["after"])
+            self.assertEqual([(await again.next())["payload"] for _ in sent[stop + 1:]],
+                             sent[stop + 1:])
+
     async def test_replays_leave_room_for_a_live_subscription(self):
         peer = self.start("replaying", *GATEWAY)
         peer.cli("create", "log", "--mode", "durable")
         for _ in range(6):
             peer.publish("log", "x" * 10**6)
         client = await self.connect(peer)
-        await client.ok("subscribe", group="live")
+        await client.ok("subscribe", group="live", flow="drop")
+        others = peer.ok("/v1/status")["subscriptions"]
         for replay in range(40):
             await client.send("subscribe", group="log", subscription=f"r{replay}",
                               **{"from": "earliest"})
-        until(lambda: peer.ok("/v1/status")["subscriptions"] == 41)
+        until(lambda: peer.ok("/v1/status")["subscriptions"] == others + 40)
         time.sleep(1)  # the client reads nothing, while the replays fill their queues
         for _ in range(20):
             peer.publish("live", "y" * 20_000, "?ack=members")
@@ -166,7 +182,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             await writer.send("publish", group=group, payload=payload, id=payload)
         events = [await reader.next() for _ in sent]
         self.assertEqual([(event["group"], event["payload"]) for event in events], sent)
-        again = await writer.ok("publish", group="kept.3", payload="x", id="7")
+        again = await writer.ok("publish", group="kept.3", payload="7", id="7")
         self.assertEqual([again["position"], again["duplicate"]], [8, True])
         self.assertEqual((await writer.ok("purge", group="kept", before=11))["removed"], 10)
 
@@ -190,6 +206,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         reader, writer = await self.connect(self.b), await self.connect(self.a)
         for name in "abc":
             await reader.ok("subscribe", group="work.*", pattern=True, queue_group="q",
+                            at_most_once=True,
                             subscription=name)
         for number in range(600):
             key = str(number % 40)
@@ -207,7 +224,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         leaver, other = await self.connect(self.b), await self.connect(self.a)
         await leaver.ok("subscribe", group="tasks", queue_group="q", confirm=True)
         await other.ok("publish", group="tasks", messages=[{"payload": str(n)} for n in range(50)])
-        await other.ok("subscribe", group="tasks", queue_group="q")
+        await other.ok("subscribe", group="tasks", queue_group="q", at_most_once=True)
         for _ in range(50):
             await leaver.next()
         self.assertEqual((await leaver.call("confirm", subscription="tasks"))["event"], "error")
@@ -222,6 +239,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             reader = await self.connect(peer)
             for name in "xyz":
                 await reader.ok("subscribe", group="keyed", queue_group="q", subscription=name,
+                                at_most_once=True,
                                 name=name)
             for key in map(str, range(40)):
                 await writer.send("publish", group="keyed", key=key, payload=key)
@@ -318,7 +336,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             ("inspect", "publish", {"payload": ""}, "forbidden"),
             ("inspect", "request", {"payload": ""}, "forbidden"),
             ("inspect", "subscribe", {"requests": 1}, "forbidden"),
-            ("inspect", "subscribe", {"anycast": True}, "forbidden"),
+            ("inspect", "subscribe", {"anycast": True, "confirm": True}, "forbidden"),
             ("publish", "subscribe", {}, "forbidden"),
             ("admin", "subscribe", {}, "denied"),
             ("admin", "publish", {"payload": ""}, "denied"),

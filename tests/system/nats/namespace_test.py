@@ -145,7 +145,7 @@ class Namespace(NatsCase):
             client = self.client(number, f"SUB _INBOX.m{number} 1")
             (stored,) = client.flush(pub(subject, b"x", f"_INBOX.m{number}", block))
             self.assertEqual(json.loads(stored.payload), {"stream": "EVENTS"} | answer)
-        self.assertEqual(self.canopy(1, "publish", "events.c", "y", "--id", "one"),
+        self.assertEqual(self.canopy(1, "publish", "events.a", "x", "--id", "one"),
                          "EVENTS already has a message with this id, at #1\n")
         lines = [(f"events.{number % 700}", str(number)) for number in range(5000)]
         self.client(2, *(pub(name, text.encode()) for name, text in lines))

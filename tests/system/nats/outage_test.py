@@ -67,7 +67,7 @@ class ShortPause(OutageCase):
 
 class LongPause(OutageCase):
     def test_a_client_is_disconnected_for_dropped_messages_unless_its_daemon_opts_out(self):
-        self.start_ring(ANONYMOUS, names="ab")
+        self.start_ring(ANONYMOUS, "--limit-kept-messages=64MiB", names="ab")
         lenient = self.start("c", "--join", self.daemons[0].address, ANONYMOUS,
                              "--nats-disconnect-on-loss=false")
         self.urls.append(lenient.nats_url())

@@ -34,7 +34,8 @@ class Embedding(unittest.TestCase):
             app = pathlib.Path(folder)
             (app / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")
             (app / "main.cpp").write_text(program, encoding="utf-8")
-            self.run_in(app, "cmake", "-G", "Ninja", "-B", "build")
+            self.run_in(app, "cmake", "-G", "Ninja", "-B", "build",
+                        "-DCMAKE_CXX_SCAN_FOR_MODULES=OFF")
             # The library itself is compiled often enough, and embedding_example is this program.
             target = "CMakeFiles/app.dir/main.cpp.o"
             line = self.run_in(app / "build", "ninja", "-t", "commands", "-s", target).strip()

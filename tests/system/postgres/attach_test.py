@@ -97,9 +97,11 @@ class Attach(PostgresCase):
 
     def attach_twins(self):
         a = self.embedded("--queue", "jobs")
-        b = self.embedded("--queue", "jobs", "--queue", "other", name="b")
+        b = self.embedded("--queue", "jobs", "--queue", "other", "--queue-scope", "local", name="b")
         a.send("jobs", "of a")
         b.send("jobs", "of b")
+        b.stop()
+        b = self.embedded(name="b")
         self.attach(a)
         self.attach(b)
         self.wait(lambda: b.depth("jobs") == 1 and a.where("other")["pool"] == "peer:b")
@@ -155,7 +157,7 @@ class Attach(PostgresCase):
     def test_a_failure_leaves_the_gateway_as_it_was(self):
         a = self.embedded()
         a.create("q")
-        self.assertIn("storage attach URL", a.cli("queue", "migrate", "q", "--to", "x", status=1))
+        self.assertIn("no pool", a.cli("queue", "migrate", "q", "--to", "x", status=1))
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             for words, cause in [
@@ -168,8 +170,7 @@ class Attach(PostgresCase):
         self.assertFalse((a.data / "storage.json").exists())
         self.assertEqual(a.where("q")["pool"], "peer:a")
         for name, data, more, cause in [("b", False, [], "no data directory"),
-                                        ("c", True, ["--queue-scope", "local"], "excludes"),
-                                        ("d", True, ["--queue-scope", "ring"], "Restart")]:
+                                        ("c", True, ["--queue-scope", "local"], "Restart")]:
             self.assertIn(cause, self.attach(self.embedded(*more, name=name, data=data), status=1))
 
 

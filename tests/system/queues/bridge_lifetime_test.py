@@ -53,7 +53,8 @@ class Embedded(BridgeCase):
 
     def test_a_stop_waits_for_own_messages_behind_a_slow_forwarder(self):
         for name in "abc":
-            gateway = self.start(name, data=True, arguments=["--scribe-children", "1"])
+            gateway = self.start(name, data=True, arguments=["--scribe-children", "1",
+                                                             "--queue-scope", "local"])
             bridge(gateway, "g")
 
         def by_depth():
@@ -190,11 +191,13 @@ class Embedded(BridgeCase):
     def test_a_group_is_deleted_and_created_in_another_mode(self):
         a, b = self.start("a", data=True), self.start("b")
         bridge(a, "g", "durable")
-        for mode in ("best-effort", "durable", "ordered", "best-effort", None):
+        for mode, deleted_logs in (("best-effort", 0), ("durable", 1), ("ordered", 1),
+                                   ("best-effort", 2), (None, 2)):
             bodies = publish_numbers(b, "g", 10)
             self.wait(lambda: a.depth("g") >= 10 and column(a, "joined") == [True])
             self.assertEqual(a.take_all("g"), bodies)
-            self.assertEqual(column(a, "lost"), [0])
+            # Nothing stands in for a deleted log, so its successor can count as a possible loss.
+            self.assertLessEqual(column(a, "lost"), [deleted_logs])
             if mode:
                 a.cli("delete", "g")
                 self.wait(lambda: column(a, "joined") == [False])

@@ -50,12 +50,11 @@ class Contents(BridgeCase):
         self.assertEqual(payload_of(message), bytes(900))
         self.assertLess({f"h{n}" for n in range(10)}, set(message["MessageAttributes"]))
 
-    def test_the_log_gives_the_position_of_a_refused_message(self):
+    def test_the_size_limit_of_the_queue_does_not_apply(self):
         self.a.create("q", MaximumMessageSize="1024")
         self.a.cli("bridge", "add", "g", "q")
         publish(self.a, "g", b"\n".join([b"x" * 1024, b"x" * 1025, b"x"]), "--lines")
-        self.assertTrue(self.a.says("MaximumMessageSize: position 2 (1025 bytes)\""))
-        self.assertEqual((column(self.a, "sent"), column(self.a, "refused")), ([2], [1]))
+        self.wait(lambda: column(self.a, "sent") == [3])
 
     def test_the_backlog_includes_what_waits_for_a_topic(self):
         self.a.create("q")

@@ -45,7 +45,8 @@ class Publisher(threading.Thread):
 
 
 class BridgeOfAPeer(ClusterCase):
-    arguments = ()
+    # The notices of gateways that share their queues would take some of the publishers' numbers.
+    arguments = ("--queue-scope", "local")
     group = "prices"  # its root is another peer
 
     def setUp(self):

@@ -54,10 +54,10 @@ class Input(JobCase):
                             "od -An -tx1; env | grep ^CANOPY_").splitlines()
         return bytes.fromhex(lines[0]), dict(line.split("=", 1) for line in lines[1:])
 
-    def test_a_job_can_tell_that_a_bridge_has_encoded_its_input(self):
+    def test_a_job_gets_what_was_published_to_its_bridge(self):
         self.output("bridge", "add", "orders", self.name)
         for payload, flags, expected, encoding in [
-                (b"\x08\x96\x01", [], b"CJYB", "base64"), (b"CJYB", [], b"CJYB", None),
+                (b"\x08\x96\x01", [], b"\x08\x96\x01", None), (b"CJYB", [], b"CJYB", None),
                 (b"\x08\x96\x01", ["--decode"], b"\x08\x96\x01", None),
                 (b"CJYB", ["--decode"], b"CJYB", None)]:
             self.output("publish", "orders", "-", "--header", "kind=a", data=payload)
@@ -86,7 +86,7 @@ class Input(JobCase):
         self.send("?", "--attribute", "canopy.encoding=base64")
         self.send("!")
         self.assertEqual(self.run_job("--decode")[0], b"!")
-        self.assertIn("not base64", self.complaint)
+        self.assertIn("is base64, but its body is not", self.complaint)
         self.assertEqual(self.stored(), (0, 1))
 
 

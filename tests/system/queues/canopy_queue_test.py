@@ -219,12 +219,12 @@ class QueueTest(DaemonCase):
         name = self.created()
         self.queue("send", name, "--lines", data=b"a\nb\n\xff\nc\n", status=1)
         self.assertIn("line 3 is not UTF-8", self.complaint)
-        self.assertTrue(self.complaint.endswith(": 2 messages were sent\n"), self.complaint)
+        self.assertTrue(self.complaint.endswith(": 0 messages were sent\n"), self.complaint)
         self.queue("send", name, "--lines", data=b"c\n" + b"x" * (2 << 20), status=1)
         self.assertTrue(self.complaint.endswith(": 1 messages were sent\n"), self.complaint)
         self.queue("send", name, "--lines", data=b"d\nbad\x01\n", status=1)
         self.assertTrue(self.complaint.endswith(": 1 messages were sent\n"), self.complaint)
-        self.assertEqual(self.depth(name), 4)
+        self.assertEqual(self.depth(name), 2)
 
     def test_standard_input_is_one_message(self):
         name = self.created()

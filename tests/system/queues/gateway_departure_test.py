@@ -98,7 +98,8 @@ class Draining(ClusterCase):
     def test_a_duplicate_stays_unless_it_may_be_deleted(self):
         a = self.start("a", "--queue", "q", data=True)
         a.send("q", "of a")
-        self.start("b", "--queue", "q", "--queue", "other", data=True, arguments=[]).stop()
+        self.start("b", "--queue", "q", "--queue", "other", data=True,
+                   arguments=["--queue-scope", "local"]).stop()
         b = self.start("b", data=True)
         self.assertIn("Moved 1 of 2", b.cli("storage", "drain", "peer:b", status=1))
         b.cli("storage", "drain", "peer:b", "--delete-duplicates")

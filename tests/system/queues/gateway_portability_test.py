@@ -152,7 +152,7 @@ class Topics(TopicCase):
         self.assertEqual([len(json.loads(body)["Message"]) for body in self.bodies("wrapped")],
                          [MIB - 8])
 
-    def test_a_bridge_follows_the_maximum_message_size(self):
+    def test_a_bridge_ignores_the_maximum_message_size(self):
         self.start()
         self.subscribe(**RAW)
         self.canopy("bridge", "add", "g", "topic:t")
@@ -160,11 +160,8 @@ class Topics(TopicCase):
         self.set_topic("MaximumMessageSize", "1024")
         for text in ("x" * 1025, "short"):
             self.canopy("publish", "g", text)
-        self.wait_for_count("published", 1)
-        self.set_topic("MaximumMessageSize", "2048")
-        self.canopy("publish", "g", "y" * 1025)
         self.wait_for_count("published", 2)
-        self.assertEqual(self.bodies(), ["short", "y" * 1025])
+        self.assertEqual(self.bodies(), ["x" * 1025, "short"])
 
     def test_attributes_may_have_name_in_place_of_key(self):
         self.start()

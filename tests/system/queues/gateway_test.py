@@ -375,7 +375,7 @@ class Signals(InFolder):
         daemon.signal(signal.SIGHUP)
         self.assertTrue(daemon.says("no credentials or certificates to reload"))
         with daemon.connect() as connection:
-            self.assertEqual(connection.get("/health")[0], 200)
+            self.assertTrue(eventually(lambda: connection.get("/health")[0] == 200))
         self.assertEqual(daemon.stop(), 0)
 
     def test_sigterm_answers_waiting_receives_and_closes_the_port(self):

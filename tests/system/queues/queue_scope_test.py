@@ -1,4 +1,4 @@
-"""--queue-scope ring: embedded queues that every gateway serves."""
+"""Embedded queues that every gateway serves."""
 import shutil
 import subprocess
 import unittest
@@ -8,10 +8,12 @@ from harness.full_run import FULL
 from support.cluster_case import ClusterCase, arn_of, redrive_to
 from support.hanging_up import check_hanging_up
 
+LOCAL = ["--queue-scope", "local"]
+
 
 class QueueScope(ClusterCase):
-    def test_queues_are_local_by_default(self):
-        a, b = self.start("a", arguments=[]), self.start("b", arguments=[])
+    def test_local_queues_are_not_shared(self):
+        a, b = self.start("a", arguments=LOCAL), self.start("b", arguments=LOCAL)
         a.create("q")
         self.assertEqual(b.error_of("ReceiveMessage", "q"), "QueueDoesNotExist")
         self.assertEqual(a.where("q")["pool"], "peer:a")
@@ -36,7 +38,7 @@ class QueueScope(ClusterCase):
                 self.assertEqual(a.where(name)["owner"], b.where(name)["owner"])
 
     def test_hanging_up_during_an_answer_undoes_a_local_receive(self):
-        a = self.start("a", arguments=[])
+        a = self.start("a", arguments=LOCAL)
         for queue in ("q", "q.fifo"):
             a.create(queue)
             check_hanging_up(self, a, queue)
@@ -138,7 +140,7 @@ class QueueScope(ClusterCase):
 
     def test_twins_stay_with_their_gateways(self):
         a = self.start("a", "--queue", "q")
-        b = self.start("b", "--queue", "q", data=True, arguments=[])
+        b = self.start("b", "--queue", "q", data=True, arguments=LOCAL)
         b.send("q", "of b")
         b.stop()
         b = self.start("b", data=True)

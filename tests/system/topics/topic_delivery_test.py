@@ -6,6 +6,7 @@ import unittest
 from harness.clients.sns import form_of, queue_arn
 from support.gateway_case import OTHER_ACCOUNT, policy, statement
 from support.topic_case import FIFO, TOPIC, TopicCase, attribute, redrive
+from support.waiting import eventually
 
 RAW = {"RawMessageDelivery": "true"}
 DENIED = (403, "AuthorizationError")
@@ -88,10 +89,9 @@ class Standard(TopicCase):
     def test_a_missing_queue_leads_to_the_dead_letter_queue(self):
         self.start("--queue", "dead.fifo", "--create-on-first-use")
         arn = self.subscribe("missing", RedrivePolicy=redrive("q"), **RAW)
-        self.subscribe("missing-too", **RAW)
         self.publish(MessageAttributes={"a": attribute("b")})
         self.assertEqual(self.delivered()[0]["MessageAttributes"], {"a": attribute("b")})
-        self.assertEqual((self.stats()["dead_lettered"], self.stats()["dropped"]), (1, 1))
+        self.assertEqual((self.stats()["dead_lettered"], self.stats()["dropped"]), (1, 0))
         self.attributes(arn)
         self.subscribe("missing.fifo", FIFO, RedrivePolicy=redrive("dead.fifo"))
         self.publish(topic=FIFO, MessageGroupId="g", MessageDeduplicationId="d")
@@ -166,15 +166,17 @@ class Access(TopicCase):
         self.start_signed()
         self.subscribe(**RAW)
         self.publish("no policy")
-        self.wait_for_count("dropped", 1)
-        self.assert_logged("sns.amazonaws.com is not authorized to perform: sqs:SendMessage")
+        self.assertTrue(eventually(lambda: self.stats()["retried"] > 0))
+        self.assertIn("sns.amazonaws.com is not authorized to perform: sqs:SendMessage",
+                      self.stats()["last_error"])
         for source in (FIFO, TOPIC):
             self.set_policy(statement("Allow", Principal={"Service": "sns.amazonaws.com"},
                                       Condition={"ArnEquals": {"aws:SourceArn": source}}))
             self.publish(source)
             self.wait_for_count("jobs", 0)
+            self.wait_for_count("delivered", 3 if source == TOPIC else 0)
         messages = self.client().receive_message(QueueUrl="q", MaxNumberOfMessages=10)["Messages"]
-        self.assertEqual([message["Body"] for message in messages], [TOPIC])
+        self.assertCountEqual([message["Body"] for message in messages], ["no policy", FIFO, TOPIC])
 
     def test_a_queue_of_another_account_must_confirm(self):
         self.start()

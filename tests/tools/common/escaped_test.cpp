@@ -13,6 +13,8 @@ TEST(AppendEscaped, finds_every_special_byte_at_every_position) {
         text[at] = static_cast<char>(byte);
         std::string out = "before";
         append_escaped(out, text);
+        // Only output that is read back doubles backslashes.
+        if (byte == '\\') text.insert(at, 1, '\\');
         ASSERT_EQ(out, "before" + escaped(text));
       }
     }

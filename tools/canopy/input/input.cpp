@@ -12,6 +12,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/text.hpp"
 #include "base/text_reader.hpp"
 #include "canopy/failure.hpp"
 #include "common/escaped.hpp"
@@ -64,10 +65,12 @@ std::string read_input(const InputLimit& limit) {
 }
 
 LineReader::LineReader(asio::io_context& io, const InputLimit& limit,
-                       std::function<bool(std::string_view)> line, std::function<void()> end)
+                       std::function<bool(std::string_view)> line, std::function<void()> end,
+                       Kind kind)
     : io_(io),
       input_(io, STDIN_FILENO, EPOLLIN),
       limit_(limit),
+      kind_(kind),
       line_(std::move(line)),
       end_(std::move(end)) {
   resume();
@@ -112,11 +115,16 @@ bool LineReader::hand_over_lines() {
       if (!ended_) break;
       end = buffer_.size();
     }
-    std::string_view line = without_carriage_return({buffer_.data() + begin_, end - begin_});
-    if (number_ == 1) {
-      // Lines may hold any bytes, but UTF-16 cannot be split at the byte of a line feed.
-      if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff"))
-        throw Failure("line 1: the text is UTF-16: save it as UTF-8");
+    std::string_view line(buffer_.data() + begin_, end - begin_);
+    if (kind_ == Kind::text) {
+      line = without_carriage_return(line);
+      if (!is_utf8(line) || line.contains('\0'))
+        throw Failure(fmt::format(
+            "line {} is not UTF-8 text: decompress the input, or convert it from UTF-16 or another "
+            "encoding. `publish --lines --binary` takes any bytes",
+            number_));
+    }
+    if (kind_ == Kind::text && number_ == 1) {
       line = without_byte_order_mark(line);
       if (without_byte_order_mark(buffer_).empty()) {  // an empty file with a byte order mark
         begin_ = end;

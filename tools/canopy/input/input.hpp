@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -29,12 +30,17 @@ bool confirm(std::string_view question);
 
 class LineReader {
  public:
+  enum class Kind : std::uint8_t {
+    text,   // UTF-8. Lines end with LF or CRLF, and a leading byte order mark is ignored.
+    bytes,  // Lines end with LF, and are otherwise unchanged.
+  };
+
   // `line` gets one line without its end after the other, as long as it
   // returns true; after false, resume() goes on. `end` comes last, after a last
-  // line that may lack its end. Both may throw. Lines end with LF or CRLF, and a
-  // leading UTF-8 byte order mark is ignored.
+  // line that may lack its end. Both may throw.
   LineReader(boost::asio::io_context& io, const InputLimit& limit,
-             std::function<bool(std::string_view line)> line, std::function<void()> end);
+             std::function<bool(std::string_view line)> line, std::function<void()> end,
+             Kind kind = Kind::text);
 
   void resume();
 
@@ -52,6 +58,7 @@ class LineReader {
   bool ended_ = false;
   bool told_end_ = false;
   InputLimit limit_;
+  Kind kind_;
   std::size_t number_ = 1;  // of the next line
   std::string buffer_;
   std::size_t latest_read_ = 0;  // bytes; reads grow while the input keeps up

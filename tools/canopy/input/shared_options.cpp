@@ -149,7 +149,11 @@ wire::Headers parse_headers(const std::string& command, const std::vector<std::s
           "{}: the key of --header '{}' could end at the colon or at the equals sign: write it as "
           "'KEY: VALUE', with a space",
           command, word));
-    warn_about("--header", pair_warning(word));
+    if (!pair_warning(word).empty())
+      throw UsageError(fmt::format(
+          "{}: --header '{}' could be one header or several: repeat the option, or write one as "
+          "'KEY: VALUE'",
+          command, word));
     headers.emplace_back(key, word.substr(end + 1));
   }
   check_headers(command, headers);

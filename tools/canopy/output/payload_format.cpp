@@ -60,7 +60,7 @@ void PayloadFormat::append(std::string& out, std::string_view payload) {
   append_escaped(out, payload);
   if (out.size() - before != payload.size() && std::exchange(should_warn_, false))
     complain(
-        "warning: tabs, line breaks, control characters and binary data are written as backslash "
+        "warning: backslashes, control characters and binary data are written as backslash "
         "escapes: use --raw or --json for the exact bytes, as in `--raw | jq .`");
   out += '\n';
 }

@@ -106,7 +106,7 @@ paths:
         - {name: lastEventId, in: query, description: Overrides `after`., schema: {type: string}}
         - name: cursor
           in: query
-          description: Use longer event ids, with which a best-effort group resumes without a loss.
+          description: With `false`, event ids are shorter, but a best-effort group cannot resume.
           schema: {type: boolean}
         - name: announce
           in: query
@@ -129,14 +129,14 @@ paths:
           schema: {type: boolean}
         - name: flow
           in: query
-          description: The default is `drop`, or `wait` with `queue_group`.
+          description: The default is the daemon's, which is `auto` unless it has `--flow`.
           schema: {type: string, enum: [drop, auto, wait]}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: no_positions, in: query, description: Use routes., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
         - name: at_most_once
           in: query
-          description: With `queue_group`, no job goes to a second member if this daemon is silent.
+          description: Accept that jobs are lost on a disconnect. `queue_group` and `anycast` need it.
           schema: {type: boolean}
         - name: prefetch
           in: query

@@ -15,7 +15,8 @@ const WILDCARD = /(^|\.)[*>](\.|@|$)/;
 // Reconnects until the signal aborts. Throws if the subscription is refused.
 async function follow(name, options, showState, showEvents) {
   const headers = {};
-  const query = { name: 'web console', pattern: WILDCARD.test(name), cursor: true };
+  // Somebody who only looks at a name must not slow its publishers.
+  const query = { name: 'web console', pattern: WILDCARD.test(name), flow: 'drop' };
   for (; !options.signal.aborted; await pause(1000)) {
     try {
       const response = await open(`${groupPath(name)}/events`, { ...options, headers, query });

@@ -1,10 +1,13 @@
 #include "clients/web/pubsub/commands.hpp"
 
+#include <ranges>
+
 #include <fmt/format.h>
 
 #include <canopy/pattern.hpp>
 
 #include "base/base64.hpp"
+#include "base/number.hpp"
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/session/field_options.hpp"
@@ -51,6 +54,22 @@ std::string read_publish_id(Fields& fields) {
   if (id && (id->empty() || id->size() > wire::publish_id_bytes_max))
     fields.refuse("id", fmt::format("must be 1 to {} bytes", wire::publish_id_bytes_max));
   return id.value_or("");
+}
+
+// CURSOR, or CURSOR.STREAM.N for a cursor that has gone on by N messages of that stream.
+std::optional<std::string> read_cursor(std::string_view text) {
+  const auto parts = text | std::views::split('.') | std::ranges::to<std::vector<std::string>>();
+  if (parts.size() != 1 && parts.size() != 3) return std::nullopt;
+  auto bytes = from_base64url(parts[0]);
+  auto cursor = bytes ? wire::Cursor::decode(*bytes) : std::nullopt;
+  if (!cursor) return std::nullopt;
+  if (parts.size() == 1) return bytes;
+  const auto stream = read_decimal<std::uint64_t>(parts[1]);
+  const auto ahead = read_decimal<std::uint32_t>(parts[2]);
+  if (!stream || !ahead) return std::nullopt;
+  if (const auto index = cursor->index_in(*stream))
+    cursor->note({*stream, *index + *ahead, cursor->current_at()});
+  return cursor->encode();
 }
 
 }  // namespace
@@ -130,23 +149,30 @@ RequestOptions read_request_options(Fields& fields) {
   return options;
 }
 
-JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address) {
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address,
+                              bool confirms) {
   FieldOptions source(fields);
   JoinOptions options = read_join(source);
+  const bool shares = !options.queue_group.empty();
+  if ((shares || options.accept_anycast) && !confirms && !options.at_most_once)
+    fields.refuse(shares ? "queue_group" : "anycast",
+                  "would lose jobs when the connection ends: subscribe over a WebSocket with "
+                  "'confirm', or accept that with 'at_most_once'");
+  options.at_most_once &= shares;
   options.token = read_group_token(fields);
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   if (options.name.empty()) options.name = "HTTP client " + format_endpoint(address);
   if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
-  if (fields.flag("cursor")) options.cursor.emplace();
+  if (!fields.contains("cursor") || fields.flag("cursor")) options.cursor.emplace();
   if (const auto after = fields.text("after")) {
     const std::size_t dot = after->find('.');
     options.resume_after = parse_position(std::string_view(*after).substr(0, dot));
     if (!options.resume_after)
       fields.refuse("after", "or Last-Event-ID must be EPOCH-POSITION, such as 17-42");
     if (dot != std::string::npos) {
-      options.cursor = from_base64url(std::string_view(*after).substr(dot + 1));
-      if (!options.cursor || !wire::Cursor::decode(*options.cursor))
+      options.cursor = read_cursor(std::string_view(*after).substr(dot + 1));
+      if (!options.cursor)
         fields.refuse("after", "or Last-Event-ID has a damaged cursor: pass it on unchanged");
     }
   }

@@ -41,6 +41,8 @@ std::vector<Content> read_batch(json::value& messages, std::size_t payload_bytes
 PublishCommand read_publish(std::string_view group, Fields& fields);
 RequestOptions read_request_options(Fields& fields);
 // JoinOptions::pattern is set only if the name has a wildcard.
-JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address);
+// A subscriber that takes jobs is refused unless it `confirms` them, or has `at_most_once`.
+JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address,
+                              bool confirms);
 
 }  // namespace canopy::clients::web

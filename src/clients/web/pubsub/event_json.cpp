@@ -13,12 +13,6 @@
 namespace canopy::clients::web {
 namespace {
 
-bool is_ascii(std::string_view text) {
-  unsigned char bits = 0;
-  for (const char c : text) bits |= static_cast<unsigned char>(c);
-  return bits < 0x80;
-}
-
 // JSON allows these characters in strings, but some clients split lines at them.
 void escape_unicode_line_breaks(std::string& out, std::size_t from) {
   constexpr std::pair<std::string_view, std::string_view> escapes[] = {
@@ -76,7 +70,7 @@ void append_message_fields(std::string& out, const Message& message, std::string
   if (!message.headers.empty())
     out.append(R"(,"headers":)").append(json::serialize(headers_json(message.headers)));
   const std::string_view payload = message.payload.view();
-  if (with_payload && (is_ascii(payload) || is_utf8(payload)))
+  if (with_payload && is_utf8(payload))
     gateway::append_json_string(out.append(R"(,"payload":)"), payload);
   else if (with_payload)
     out.append(R"(,"payload_base64":")").append(to_base64(payload)) += '"';

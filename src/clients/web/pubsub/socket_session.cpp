@@ -115,7 +115,7 @@ class SocketSession final : public net::Protocol,
     const std::string id = fields.text("subscription").value_or(name);
     const bool confirms = fields.flag("confirm");
     const bool binary = fields.flag("binary");
-    JoinOptions options = read_join_options(group, fields, connection_->client());
+    JoinOptions options = read_join_options(group, fields, connection_->client(), confirms);
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
     session_.permissions().require_subscription(group, options);
     if (options.requests != 0 && options.pattern)

@@ -1,8 +1,10 @@
 #include "clients/web/pubsub/socket_sink.hpp"
 
+#include <array>
 #include <utility>
 
 #include <boost/json/serialize.hpp>
+#include <fmt/format.h>
 
 #include "clients/web/pubsub/event_json.hpp"
 #include "clients/web/transport/websocket.hpp"
@@ -41,15 +43,43 @@ void SocketSink::on_messages(const Message& run, std::uint32_t count,
                              const StreamPosition& position) {
   context_.counts.delivered += count;
   const auto encoded = context_.encoder.encode(run, count, binary_);
-  if (count > 1 && !has_mark()) return connection_->write(frames_of(*encoded));
+  if (count > 1)
+    return connection_->write(has_mark() ? frames_with_cursor(*encoded, position)
+                                         : frames_of(*encoded));
   // A single message may be large, so it is shared whatever the subscription's name.
   for (const Payload& fields : encoded->messages) {
-    const std::string after =
-        has_mark() ? R"("after":")" + after_text(position, --count) + R"(",)" : "";
+    const std::string after = has_mark() ? R"("after":")" + after_text(position) + R"(",)" : "";
     connection_->write(frame_header(opcode(), opening_.size() + after.size() + fields.size()));
     connection_->write(opening_ + after);
     connection_->write(fields);
   }
+}
+
+// Each message gets its own `after`, so that a client resumes exactly wherever it has stopped.
+Payload SocketSink::frames_with_cursor(const EncodedRun& run, const StreamPosition& last) {
+  constexpr std::size_t own_bytes_max = 48;  // of the frame's header, the sequence and the index
+  const auto count = static_cast<std::uint32_t>(run.messages.size());
+  const std::string start = fmt::format(R"({}"after":"{}-)", opening_, last.epoch);
+  const std::string cursor = run_cursor(count);
+  std::size_t size = 0;
+  for (const Payload& fields : run.messages)
+    size += own_bytes_max + start.size() + cursor.size() + fields.size();
+  const auto frames = std::make_shared<std::string>();
+  frames->reserve(size);
+  for (std::uint32_t index = 0; index < count; ++index) {
+    const std::uint32_t later = count - 1 - index;
+    const fmt::format_int sequence(last.sequence - (last.sequence > later ? later : 0));
+    const fmt::format_int ahead(index);
+    const std::array<std::string_view, 6> parts{
+        start,   {sequence.data(), sequence.size()},
+        cursor,  {ahead.data(), cursor.empty() ? 0 : ahead.size()},
+        R"(",)", run.messages[index].view()};
+    std::size_t length = 0;
+    for (const std::string_view part : parts) length += part.size();
+    frames->append(frame_header(opcode(), length));
+    for (const std::string_view part : parts) frames->append(part);
+  }
+  return {frames, *frames};
 }
 
 // Subscriptions with the same name, which is the default, send the same bytes.

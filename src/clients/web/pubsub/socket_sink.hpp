@@ -27,6 +27,7 @@ class SocketSink final : public ConnectionSink {
 
   Opcode opcode() const noexcept { return binary_ ? Opcode::binary : Opcode::text; }
   Payload frames_of(const EncodedRun& run) const;
+  Payload frames_with_cursor(const EncodedRun& run, const StreamPosition& last);
 
   const std::string id_;
   const bool binary_;

@@ -1,6 +1,7 @@
 // What the publishers and subscribers of the HTTP listener share. Used on the node's executor only.
 #pragma once
 
+#include "base/base64.hpp"
 #include "clients/session/id_text.hpp"
 #include "clients/session/session.hpp"
 #include "clients/web/pubsub/run_encoder.hpp"
@@ -46,11 +47,22 @@ class ConnectionSink : public Sink {
   // Whether the client has asked for a cursor, and the present event moves it.
   bool has_mark() const noexcept { return static_cast<bool>(mark_); }
   // The value of `after` that continues behind the present event, or behind the message of its run
-  // that has `later` others after it. Call it for each event that has a mark.
+  // that has `later` others after it. Call it or run_cursor() for each event that has a mark.
   std::string after_text(StreamPosition position, std::uint32_t later = 0) {
     position.sequence -= position.sequence > later ? later : 0;
     cursor_.note(mark_.before(later));
     return format_position(position, has_mark() ? cursor_.encode(cursor_streams_max) : "");
+  }
+
+  // What follows the position in `after` for all messages of the present run, if each appends its
+  // index in the run: ".CURSOR.STREAM.". The cursor is that of the first message. Empty if the
+  // subscriber cannot resume.
+  std::string run_cursor(std::uint32_t count) {
+    cursor_.note(mark_.before(count - 1));
+    const std::string first = cursor_.encode(cursor_streams_max);
+    cursor_.note(mark_);
+    if (first.empty()) return {};
+    return '.' + to_base64url(first) + '.' + std::to_string(mark_.stream) + '.';
   }
 
   WebContext& context_;

@@ -71,7 +71,7 @@ void get_events(Exchange& exchange) {
   const bool announce = exchange.query.flag("announce");
   GroupName group = read_group_name(exchange.name);
   JoinOptions options =
-      read_join_options(group, exchange.query, exchange.http->connection()->client());
+      read_join_options(group, exchange.query, exchange.http->connection()->client(), false);
   exchange.session.permissions().require_subscription(group, options);
   exchange.query.refuse_unknown();
   serve_event_stream(exchange.backend, exchange.http, exchange.session.client(), std::move(group),

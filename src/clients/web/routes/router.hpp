@@ -23,6 +23,7 @@ class Router {
         is_exposed_(is_exposed) {}
 
   void handle(const std::shared_ptr<HttpSession>& session);
+  const SitePolicy& sites() const noexcept { return sites_; }
 
  private:
   void observe(HttpSession& session, const HttpRoute* route);

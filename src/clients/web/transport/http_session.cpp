@@ -9,6 +9,8 @@ void HttpSession::on_refusal(unsigned status, const std::string& reason) {
   if (status == 408) code = "timed_out";
   if (status == 413 || status == 431) code = "too_large";
   if (status == 503) code = "overloaded";
+  if (const std::string_view origin = refused_origin(); lists_origin_(origin))
+    add_header("Access-Control-Allow-Origin", origin);
   respond(failure(status, code, reason));
 }
 

@@ -15,10 +15,13 @@ class HttpSession final : public net::HttpProtocol,
                           public std::enable_shared_from_this<HttpSession> {
  public:
   using Handler = std::function<void(const std::shared_ptr<HttpSession>&)>;
+  using ListsOrigin = std::function<bool(std::string_view)>;
 
   HttpSession(std::shared_ptr<Connection> connection, const net::HttpProtocolOptions& options,
-              Handler handler)
-      : HttpProtocol(std::move(connection), options), handler_(std::move(handler)) {}
+              Handler handler, ListsOrigin lists_origin)
+      : HttpProtocol(std::move(connection), options),
+        handler_(std::move(handler)),
+        lists_origin_(std::move(lists_origin)) {}
 
   // Reports the status of the next response.
   void observe(std::function<void(unsigned status)> observer) { observer_ = std::move(observer); }
@@ -40,6 +43,7 @@ class HttpSession final : public net::HttpProtocol,
   void add_common_headers(unsigned status);
 
   const Handler handler_;
+  const ListsOrigin lists_origin_;
   std::function<void(unsigned)> observer_;
   std::shared_ptr<void> responder_;
 };

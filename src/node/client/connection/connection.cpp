@@ -155,7 +155,10 @@ std::uint64_t Connection::start(control::RequestEnvelope request, Handler handle
 }
 
 void Connection::cancel(std::uint64_t id) {
-  if (handlers_.erase(id) == 0) return;
+  if (handlers_.erase(id) != 0) release(id);
+}
+
+void Connection::release(std::uint64_t id) {
   outbox_.push_back(
       control::encode(id, control::request(&control::Request::mutable_cancel)).value());
   flush();

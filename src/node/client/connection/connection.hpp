@@ -53,6 +53,8 @@ class Connection {
   std::uint64_t start(control::RequestEnvelope request, Handler handler);
   // Ends a request, if it is in progress. Its handler is not called again.
   void cancel(std::uint64_t id);
+  // Lets the daemon free what it still holds for a request that has had its last answer.
+  void release(std::uint64_t id);
   bool is_idle() const noexcept { return handlers_.empty(); }
 
   // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.

@@ -34,11 +34,6 @@ void PublishBacklog::for_each_in_flight(
       visit(first(range), static_cast<std::uint32_t>(length(range)));
 }
 
-Buffer PublishBacklog::content(std::uint64_t message) const {
-  const auto found = std::prev(in_flight_.upper_bound(message));
-  return messages_of(found->second.batch, message - found->first, 1).body;
-}
-
 void PublishBacklog::settle(std::uint64_t first, std::uint32_t count) {
   const auto found = std::prev(in_flight_.upper_bound(first));
   messages_ -= count;

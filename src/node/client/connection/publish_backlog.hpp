@@ -21,8 +21,6 @@ class PublishBacklog {
   // Whether these are one or more unanswered messages of one batch.
   bool is_in_flight(std::uint64_t first, std::uint32_t count) const;
   void for_each_in_flight(const std::function<void(std::uint64_t, std::uint32_t)>& visit) const;
-  // Of a message in flight.
-  Buffer content(std::uint64_t message) const;
 
   // Both take messages of one batch out of flight. retry() keeps them to be sent again.
   void settle(std::uint64_t first, std::uint32_t count);

@@ -17,11 +17,9 @@ struct ServerAddress {
   std::string authority;  // the Host header
   std::string path;       // a proxy's prefix, without a final slash
   std::string token;
-  std::string token_file;  // empty if the token is from the environment
-  std::string ca_file;     // empty selects the system's authorities
-  // A reconnection can repeat messages, so the default outlasts the 20 s outage of
-  // docs/reference/failures.md, and TCP's backoff after it.
-  Duration silence_timeout = std::chrono::seconds(45);
+  std::string token_file;         // empty if the token is from the environment
+  std::string ca_file;            // empty selects the system's authorities
+  Duration silence_timeout = {};  // with zero, the Uplink chooses it
 };
 
 // Reads http[s]://HOST[:PORT][/PATH]. Throws UsageError, which begins with `source`.

@@ -10,6 +10,11 @@ namespace {
 
 // With several daemons, every other round is quick, so that a silent one holds up little.
 constexpr std::chrono::seconds quick_attempt_time{2};
+// A reconnection can repeat messages, so a client waits for its only server through the 20 s outage
+// of docs/reference/failures.md, and TCP's backoff after it. With several, it has to leave a dead
+// one early enough to resume within those 20 s.
+constexpr std::chrono::seconds only_server_silence{45};
+constexpr std::chrono::seconds several_servers_silence{8};
 constexpr std::chrono::seconds leaving_time_max{10};
 // After all other daemons have been probed in vain.
 constexpr std::chrono::seconds probe_round_pause{5};
@@ -25,6 +30,10 @@ Uplink::Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, 
       connection_(io, {}, [this] { observe(); }),
       probe_(io, {}),
       pauses_(reconnect_interval, pause_max) {
+  for (DaemonAddress& daemon : daemons_)
+    if (daemon.server && daemon.server->silence_timeout == Duration::zero())
+      daemon.server->silence_timeout =
+          daemons_.size() == 1 ? only_server_silence : several_servers_silence;
   connection_.on_minority_notice([this] { probe_next(); });
 }
 

@@ -1,20 +1,14 @@
-// Recognizes the catalogs of file groups, and decides which copy counts. Pure functions.
+// Decides which copy of a file group's catalog counts. Pure functions.
 #pragma once
 
 #include "overlay/wire/durable_messages.hpp"
+#include "overlay/wire/file_traffic.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::peer {
 
 using durable::CatalogCopy;
-
-// The first two bytes begin a content (wire/content.hpp) that has no headers. The rest begins the
-// payload of a catalog.
-inline constexpr std::string_view catalog_content_prefix{"\1\0canopy-files 1\n", 17};
-
-inline bool is_catalog(std::string_view content) noexcept {
-  return content.starts_with(catalog_content_prefix);
-}
+using wire::catalog_content_prefix, wire::is_catalog;
 
 // A job with this name gets a catalog only from a peer that has a majority of its neighbours.
 inline constexpr const char* majority_subscriber = "files with majority";

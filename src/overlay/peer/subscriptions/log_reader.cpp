@@ -5,6 +5,7 @@
 #include "base/error_cause.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/peer/consumer_lease.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/wire/named_batch.hpp"
@@ -26,6 +27,7 @@ constexpr std::size_t early_run_overhead = 1024;
 // A message gets its time before it is written, and the log finds it only afterwards.
 constexpr std::uint64_t log_write_time_ms = 500;
 constexpr std::uint64_t clock_drift_ms = 1000;
+constexpr Duration lease_retry_pause = std::chrono::milliseconds(50);
 
 // Shortens a run of `count` messages to the first `kept`.
 void cut_run(Message& run, std::uint32_t count, std::uint32_t kept) {
@@ -87,7 +89,10 @@ void LogReader::ask(durable::Call call, Step then) {
     const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
     self->reading_ = false;
     if (error == errc{}) return (*self.*then)(answer);
-    if (error == errc::bad_position && self->from_future_) {
+    if (durable::cause_of(answer) == ErrorCause::consumer_in_use &&
+        self->client_.now() < self->awaits_lease_until_) {
+      self->later(lease_retry_pause, &LogReader::open);
+    } else if (error == errc::bad_position && self->from_future_) {
       self->fail(explained(error, ErrorCause::future_time));
     } else if (error == errc::conflict && !answer.consumers().empty()) {
       self->fail(filter_conflict(answer.consumers(0).filter()));
@@ -103,7 +108,12 @@ void LogReader::start(std::shared_ptr<Promise<Subscription>> join) {
   join_ = std::move(join);
   subscription_->set_mode(GroupMode::durable);
   if (options_.resume_after || options_.from || !options_.consumer.empty()) options_.last = false;
+  const bool replays = !options_.consumer.empty() || options_.until_end;
+  if (replays && !options_.from && !options_.last) options_.from = ReplayStart{};
   if (options_.resume_after) options_.from.reset();
+  // The lease of a reader that has crashed must have time to expire.
+  awaits_lease_until_ = client_.now() + durable::consumer_lease_time + tick_interval;
+  if (!options_.consumer.empty()) reader_ = client_.host().env.random().next() | 1U;
   open();
 }
 
@@ -148,6 +158,7 @@ void LogReader::open() {
     call.set_resumed_consumer(options_.consumer);
   else
     call.set_consumer(options_.consumer);
+  call.set_reader(reader_);
   call.set_filter(options_.filter);
   if (options_.last) call.set_start(durable::Call::LAST);
   if (options_.from) {
@@ -180,12 +191,23 @@ void LogReader::on_opened(const durable::Answer& answer) {
   const StreamPosition start = durable::position_in(head, std::max(next - 1, marked_last_));
   if (join_) subscription_->set_position(rewinds ? *after : start);
   access_version_ = client_.host().scribe.access_version(group_);
+  if (reader_ != 0) keep_lease();
   if (join_) {
     const auto join = std::exchange(join_, nullptr);
     join->complete({}, Subscription(subscription_));
   }
   read();
   later(tick_interval, &LogReader::tick);
+}
+
+void LogReader::keep_lease() {
+  durable::Call renewal = durable::make_call(durable::Call::RENEW_LEASE, name_, proof_);
+  renewal.set_consumer(options_.consumer);
+  renewal.set_reader(reader_);
+  const auto lost = [weak = weak_from_this()](boost::system::error_code error) {
+    if (const auto self = weak.lock()) self->fail(error);
+  };
+  std::make_shared<ConsumerLease>(client_, std::move(renewal), subscription_, lost)->start();
 }
 
 // Reports a loss if the log no longer continues from `after`. Returns the next position to deliver.

@@ -63,6 +63,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void on_time_found(const durable::Answer& answer);
   void open();
   void on_opened(const durable::Answer& answer);
+  void keep_lease();
   std::uint64_t resume(const durable::Answer& answer, const StreamPosition& after);
   bool keep_for_later(const Run& run, std::size_t bytes);
   void deliver_early_runs();
@@ -101,6 +102,8 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool multicast_while_opening_ = false;  // A multicast was ignored, so the log must be polled.
   std::uint64_t marked_last_ = 0;         // the position that JoinOptions::last asks for
   std::uint64_t first_at_open_ = 0;       // the log's oldest position at the start
+  std::uint64_t reader_ = 0;              // identifies it as its consumer's reader
+  MonoTime awaits_lease_until_ = {};
 
   // --- Reading ---
   std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open

@@ -18,15 +18,6 @@ namespace canopy::node {
 
 namespace {
 
-// A program that lowers the bounds and names no policy expects the oldest messages to be dropped,
-// unless they are jobs.
-FlowPolicy policy_of(const JoinOptions& options, FlowPolicy usual) {
-  const JoinOptions defaults;
-  const bool lowered = options.queue_messages_max < defaults.queue_messages_max ||
-                       options.queue_bytes_max < defaults.queue_bytes_max || options.shared_room;
-  return options.flow.value_or(lowered && options.queue_group.empty() ? FlowPolicy::drop : usual);
-}
-
 // Only NATS clients have one order for all their subscriptions.
 bool outlasts_group(const Follower& follower) { return follower.order != nullptr; }
 
@@ -287,7 +278,7 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
   ++subscriptions_made_;
   if (!is_valid_name(options.name))
     options.name = fmt::format("subscription {}", subscriptions_made_);
-  const FlowPolicy policy = policy_of(options, limits_.flow.policy);
+  const FlowPolicy policy = options.flow.value_or(limits_.flow.policy);
   options.flow = policy;
   const auto state = host_.make_queue(to_group_name(name), options);
   state->allow_overshoot(limits_.flow.budget_bytes);

@@ -54,8 +54,8 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   const auto* history = multicast.epoch == 0 ? nullptr : scribe_.history(multicast.group);
   const auto translate = translation(group);
   update_access_version(multicast.group, group);
-  if (multicast.count == 1 && peer::is_catalog(multicast.body.view()))
-    catalogs_.received(group.name, multicast);
+  const bool is_catalog = multicast.count == 1 && wire::is_catalog(multicast.body.view());
+  if (is_catalog) catalogs_.received(group.name, multicast);
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
@@ -100,7 +100,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       pass_on(follower, message);
     }
   }
-  if (multicast.in_filters) {
+  if (multicast.in_filters || is_catalog || wire::is_companion_group(group.name.name)) {
     pass_observers_by(group, multicast);
   } else if (!group.observers.empty()) {
     tell_observers(group, multicast, message);

@@ -81,8 +81,9 @@ bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   const auto on_own_clock = [&](WallTime time) {
     return now - (subscription.first_mark.time - time);
   };
+  // Even if the clock has gone back, the subscriber is owed what is published from now on.
   scribe::recovery::Absence absence{
-      {}, on_own_clock(cursor->since()), on_own_clock(cursor->current_at()), now};
+      {}, std::min(now, on_own_clock(cursor->since())), on_own_clock(cursor->current_at()), now};
   absence.cursor = std::move(*cursor);
   follower.resuming = std::make_unique<Resuming>(
       Resuming{std::make_shared<const scribe::recovery::Absence>(std::move(absence))});

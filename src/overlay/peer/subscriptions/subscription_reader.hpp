@@ -76,6 +76,8 @@ class SubscriptionReader {
   // The subscriber is expected to subscribe again when it ends, here or at another peer. Publishers
   // then keep a pattern's messages, and a queue member's jobs wait.
   std::atomic<bool> returns = false;
+  // The subscriber may commit after the last event, so it keeps its consumer until it leaves.
+  std::atomic<bool> commits_late = false;
   // What the join itself adds to the cursor. It is unset if the subscription has no cursor.
   wire::CursorMark first_mark;
 

@@ -126,6 +126,7 @@ void SubscriptionState::leave() {
     ended = std::exchange(ended_, nullptr);
     drained_ = nullptr;
     over_ = true;
+    commits_late = false;
     discarded = lanes_.extract_all();
     space_.release_all(bounds());
     dropped_.clear_count();
@@ -219,6 +220,11 @@ std::string SubscriptionState::cursor() {
 std::size_t SubscriptionState::queued_events() {
   const std::lock_guard lock(*this);
   return space_.events();
+}
+
+bool SubscriptionState::is_finished() {
+  const std::lock_guard lock(*this);
+  return over_ && space_.events() == 0 && !commits_late;
 }
 
 void SubscriptionState::set_position(const StreamPosition& position) {

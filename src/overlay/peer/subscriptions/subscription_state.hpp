@@ -112,6 +112,8 @@ class SubscriptionState : public SubscriptionReader,
   void keep_cursor() final;
   std::string cursor() final;
   std::size_t queued_events() final;
+  // Whether the subscriber has left, or has taken the last event and does not commit late.
+  bool is_finished();
   Polled poll(std::size_t max_events, std::function<void()> ready) final;
   std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
                                   std::uint64_t until) final;

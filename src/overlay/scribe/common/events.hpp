@@ -51,6 +51,7 @@ struct StoredRun {
   wire::Position last = {};
   bool repeated = false;     // the log had their publish ids, and these are the earlier positions
   std::uint64_t holder = 0;  // as in wire::Publish
+  bool is_refused = false;   // they are repeated, but the log has other messages with their ids
 };
 
 class Events : public NameMemory {

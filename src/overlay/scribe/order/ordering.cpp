@@ -227,8 +227,10 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     case OrderStream::Verdict::old:
       if (!relay(*group, item)) ++core_.counters.order_old;
       if (from) answer_old(*group, item, from);
-      if (from && from == root_.predecessor(id))
+      if (from && from == root_.predecessor(id)) {
         order.stream.extend_history(unshared(item), core_.now());
+        if (order.fetch_at != never) order.fetch_give_up_at = core_.now() + patience(*group);
+      }
       break;
   }
   review(*group, id);
@@ -653,6 +655,7 @@ void Ordering::expire(GroupOrder& order) {
 }
 
 void Ordering::tick() {
+  for (const Id& id : pass_timers_.take_due(core_.now())) continue_passing(id);
   for (const Id& id : timers_.take_due(core_.now())) {
     Group* group = table_.find(id);
     if (group && group->order) look_at(*group, id);

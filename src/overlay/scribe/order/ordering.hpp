@@ -19,7 +19,9 @@
 // A part of a Scribe node. Not thread-safe.
 #pragma once
 
+#include <deque>
 #include <functional>
+#include <map>
 #include <vector>
 
 #include "overlay/scribe/common/deadline_set.hpp"
@@ -117,7 +119,7 @@ class Ordering {
   void serve(Group& group, const Id& id, const wire::Publish& publish);
 
   void tick();
-  MonoTime next_deadline() const { return timers_.next(); }
+  MonoTime next_deadline() const { return std::min(timers_.next(), pass_timers_.next()); }
 
  private:
   GroupOrder& ensure(Group& group, const Id& id);
@@ -148,6 +150,7 @@ class Ordering {
   void give_up_fetch(GroupOrder& order, const Id& id);
   void remind(Group& group, const Id& id);
   void pass_history(const Group& group, PeerRef to);
+  void continue_passing(const Id& id);
   void expire(GroupOrder& order);
   void look_at(Group& group, const Id& id);
   void schedule(GroupOrder& order, const Id& id);
@@ -161,6 +164,14 @@ class Ordering {
   FlowControl& flow_;
   Placed placed_;
   DeadlineSet<Id> timers_;
+  // The rest of a history that is on its way to the group's new root.
+  struct Passing {
+    PeerRef to;
+    std::deque<wire::Message> items;  // the newest first
+    MonoTime give_up_at;
+  };
+  std::map<Id, Passing> passing_;
+  DeadlineSet<Id> pass_timers_;
 };
 
 }  // namespace canopy::scribe

@@ -13,6 +13,8 @@ namespace canopy::scribe {
 
 namespace {
 
+constexpr Duration pass_interval = std::chrono::milliseconds(20);
+
 // The root's own item has its place in the stream whatever room there is: rather
 // than it, what is missing before it is lost.
 void offer_own(OrderStream& stream, const OrderItem& item, MonoTime now,
@@ -131,13 +133,29 @@ void Ordering::pass_history(const Group& group, PeerRef to) {
   const Child* child = group.children.find(to);
   if (history.empty() || (child && ChildrenTable::age(*child, now) > now - history.oldest()))
     return;
+  Passing passing{to, {}, now + core_.config.history_age_max};
   for (wire::Position position = history.end(); const OrderItem* item = history.at(position);
        position = before(*item)) {
-    if (history.withheld(position) != Withheld::no || !(before(*item) < position) ||
-        core_.pastry.backlog(to) > core_.config.held_bytes_max)
-      return;
-    core_.send(to, to_message(*item, history.age_of(position, now)));
+    if (history.withheld(position) != Withheld::no || !(before(*item) < position)) break;
+    passing.items.push_back(to_message(*item, history.age_of(position, now)));
   }
+  const Id id = group_of(*history.next_after(history.base()));
+  passing_.insert_or_assign(id, std::move(passing));
+  continue_passing(id);
+}
+
+void Ordering::continue_passing(const Id& id) {
+  Passing& passing = passing_.at(id);
+  while (!passing.items.empty() &&
+         core_.pastry.backlog(passing.to) <= core_.config.held_bytes_max) {
+    core_.send(passing.to, std::move(passing.items.front()));
+    passing.items.pop_front();
+  }
+  const bool goes_on = !passing.items.empty() && core_.now() < passing.give_up_at &&
+                       core_.start_timer(pass_timers_, id, core_.now() + pass_interval);
+  if (goes_on) return;
+  pass_timers_.cancel(id);
+  passing_.erase(id);
 }
 
 // --- Places ---

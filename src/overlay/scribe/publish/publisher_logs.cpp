@@ -1,4 +1,5 @@
 // The part of Publisher that stores the publishes of durable groups before they are sent.
+#include "base/error_cause.hpp"
 #include "overlay/scribe/publish/publish_outcome.hpp"
 #include "overlay/scribe/publish/publisher.hpp"
 
@@ -39,6 +40,7 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
   if (run.repeated) {  // The log had these messages already, so they are not multicast again.
     PublishOutcome outcome = outcome_of(publish, {});
     outcome.duplicate = outcome.persisted;
+    if (run.is_refused) outcome.error = explained(errc::conflict, ErrorCause::id_reused);
     complete(publish, outcome);
     return;
   }

@@ -4,19 +4,6 @@
 
 namespace canopy::scribe {
 
-void Majority::activated() {
-  starts_until_ = core_.now() + core_.config.outage_max();
-  has_started_in_minority();  // This ends the period at once if the node is in no minority.
-}
-
-bool Majority::has_started_in_minority() {
-  if (core_.now() >= starts_until_) return false;
-  const RingStanding standing = core_.events.ring_standing();
-  if (standing.missing > standing.present + 1) return true;
-  starts_until_ = MonoTime::min();
-  return false;
-}
-
 bool Majority::has_ended(PeerRef peer) const {
   return core_.pastry.has_left(peer) || core_.pastry.link_status(peer).refused;
 }
@@ -47,34 +34,50 @@ void Majority::peer_failed(PeerRef peer) {
 }
 
 std::optional<MonoTime> Majority::review() {
-  has_started_in_minority();  // This ends the period if enough neighbours have returned.
-  if (!is_judging()) return std::nullopt;
-  const bool was_minority = misses_most();
+  const bool was_minority = misses_most() || awaits_return_;
+  if (awaits_return_) awaits_return_ = core_.events.ring_standing().is_outvoted();
   for (Neighbor& neighbor : neighbors_)
     if (core_.pastry.lasting_leaves().find(neighbor.id)) neighbor.is_missing = false;
   if (std::ranges::none_of(neighbors_, &Neighbor::is_missing)) judges_until_ = MonoTime::min();
-  return was_minority && !misses_most() ? std::optional(first_failure_at_) : std::nullopt;
+  if (!was_minority || misses_most() || awaits_return_) return std::nullopt;
+  return first_failure_at_;
+}
+
+bool Majority::is_outvoted(const std::vector<Id>& on_this_side) const {
+  const Id lowest =
+      neighbors_.empty() ? own_id() : std::ranges::min(neighbors_, {}, &Neighbor::id).id;
+  return RingStanding{
+      .present = on_this_side.size(),
+      .silent = neighbors_.size() - on_this_side.size(),
+      .lacks_lowest_id = lowest < own_id() && !std::ranges::contains(on_this_side, lowest)}
+      .is_outvoted();
 }
 
 bool Majority::misses_most() const {
-  const auto present = std::ranges::count(neighbors_, false, &Neighbor::is_missing);
-  return is_judging() && is_outnumbered(static_cast<std::size_t>(present));
+  if (!is_judging() || std::ranges::none_of(neighbors_, &Neighbor::is_missing)) return false;
+  std::vector<Id> present;
+  for (const Neighbor& neighbor : neighbors_)
+    if (!neighbor.is_missing) present.push_back(neighbor.id);
+  return is_outvoted(present);
 }
 
 bool Majority::is_lost() {
   if (!core_.config.maintenance) return false;
   // A node that hears nobody knows it seconds before it has evicted its neighbours.
-  const std::size_t others =
-      is_judging() ? neighbors_.size() : core_.pastry.lasting_leaves().size();
-  const bool is_alone_against_several = others > 1 && core_.pastry.is_isolated();
-  if (is_alone_against_several || misses_most()) return true;
-  return has_started_in_minority();
+  if (core_.pastry.is_isolated()) {
+    const pastry::LeafSet& leaves = core_.pastry.lasting_leaves();
+    const bool loses_alone =
+        leaves.size() > 1 || (leaves.size() == 1 && leaves.larger(0).id < own_id());
+    if (is_judging() ? is_outvoted({}) : loses_alone) return true;
+  }
+  awaits_return_ = (awaits_return_ || !is_judging()) && core_.events.ring_standing().is_outvoted();
+  return awaits_return_ || misses_most();
 }
 
 bool Majority::is_confirmed() {
   if (is_lost()) return false;
   if (!is_judging()) return true;
-  std::size_t answered = 0;
+  std::vector<Id> answered;
   wire::Peers silent;
   for (const Neighbor& neighbor : neighbors_) {
     if (neighbor.is_missing) continue;
@@ -84,10 +87,10 @@ bool Majority::is_confirmed() {
     if (silence && *silence > core_.now() - latest_failure_at_) {
       silent.push_back(peer);
     } else {
-      ++answered;
+      answered.push_back(neighbor.id);
     }
   }
-  if (!is_outnumbered(answered)) return true;
+  if (!is_outvoted(answered)) return true;
   for (const PeerRef peer : silent) core_.pastry.suspect(peer);
   return false;
 }

@@ -1,10 +1,12 @@
 // Tells whether this node is on the smaller side of a cut, where ordered groups wait.
 //
 // If both sides numbered messages, one order would be discarded when they meet again. A node cannot
-// tell a cut from the death of the others, so it waits for Config::outage_max() and then goes on.
-// It judges by the lasting neighbours that it had at the first failure, because the leaf set
-// refills. Neighbours that said goodbye, or whose machines refuse connections, run no other side
-// and do not count. Equal halves both go on. Not thread-safe.
+// tell a cut from the death of the others, so it waits until they return or are forgotten. Of equal
+// sides, the one with the lowest id goes on. Neighbours that said goodbye, or whose machines refuse
+// connections, run no other side and do not count.
+//
+// For Config::outage_max() after a failure, it judges by the lasting neighbours that it had then,
+// because the leaf set refills. Otherwise it relies on its host's memory. Not thread-safe.
 #pragma once
 
 #include <vector>
@@ -17,7 +19,6 @@ class Majority {
  public:
   explicit Majority(Environment& core) : core_(core) {}
 
-  void activated();
   void leaf_failed(PeerRef peer);
   void peer_failed(PeerRef peer);
   // Call it when the leaf set has changed. Returns the time at which a cut was noticed, if this
@@ -41,23 +42,19 @@ class Majority {
 
   // Whether a recent failure may have been a cut, so that `neighbors_` is valid.
   bool is_judging() const { return core_.now() < judges_until_; }
+  Id own_id() const { return core_.env.peers().id(core_.self); }
   // Whether the peer's process is known to have ended, so that it runs no other side.
   bool has_ended(PeerRef peer) const;
-  // Whether the other neighbours are more than these and this node together.
-  bool is_outnumbered(std::size_t on_this_side) const {
-    return neighbors_.size() - on_this_side > on_this_side + 1;
-  }
+  // Whether the other neighbours would go on, and not these together with this node.
+  bool is_outvoted(const std::vector<Id>& on_this_side) const;
   bool misses_most() const;
-  // Once the answer is no, it stays no.
-  bool has_started_in_minority();
 
   Environment& core_;
   std::vector<Neighbor> neighbors_;  // The lasting neighbours at the first failure.
   MonoTime first_failure_at_{};
   MonoTime latest_failure_at_{};
   MonoTime judges_until_ = MonoTime::min();
-  // A node that has just started has no failures to go by, only its host's memory.
-  MonoTime starts_until_ = MonoTime::min();
+  bool awaits_return_ = false;  // is_lost() has said so because of the host's memory.
 };
 
 }  // namespace canopy::scribe

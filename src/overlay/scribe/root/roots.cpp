@@ -102,7 +102,6 @@ void Roots::note_revoked(const Group& group, const Id& id, const wire::LoanRef& 
 
 void Roots::activated() {
   if (!core_.pastry.leaf_set().empty()) search_.arrived();
-  majority_.activated();
   ring_changed();
 }
 

@@ -145,13 +145,9 @@ Prepared Bridging::prepare(SendMulticasts action, const Caller& caller) {
   const bool by_key = send.group.name.ends_with(by_key_suffix);
   for (Multicast& multicast : action.multicasts) {
     const MulticastId id = multicast.id;
-    const bool fits = multicast.body.size() <= (*queue)->settings.message_bytes_max;
+    // A bridge cannot refuse a message to its publisher, so MaximumMessageSize does not apply.
     MulticastEntry made = entry_of(std::move(multicast), action.shown_group, (*queue)->fifo(),
                                    by_key, state_.config.limits);
-    if (!fits || sending_.check(**queue, made.entry, Sender::bridge)) {
-      ++send.counted.refused;
-      continue;
-    }
     send.counted.encoded += made.encoded ? 1 : 0;
     send.counted.headers_left_out += made.headers_left_out;
     send.messages.push_back(

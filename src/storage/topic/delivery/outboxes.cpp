@@ -68,7 +68,7 @@ void Outboxes::send(const Subscription& subscription, std::vector<Delivery> deli
                     OnAttempts done) {
   if (subscription.target_queue)
     return send_to_queue(topic_, *subscription.target_queue, contents_of(std::move(deliveries)),
-                         std::move(done));
+                         std::move(done), role_of(subscription));
   auto remember_mode = [this, number = subscription.number,
                         done = std::move(done)](const std::vector<Attempt>& attempts) {
     const Subscription* current = topic_.subscriptions().find(number);
@@ -110,7 +110,7 @@ void Outboxes::send_dead_letters(std::uint64_t number, std::vector<Delivery> del
     }
   }
   send_to_queue(topic_, *subscription->dead_letter_queue, contents_of(std::move(deliveries)),
-                std::move(done), true);
+                std::move(done), QueueRole::dead_letters);
 }
 
 void Outboxes::resume() {

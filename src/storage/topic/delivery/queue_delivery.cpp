@@ -6,17 +6,22 @@ namespace canopy::topic {
 
 namespace {
 
-Attempt failed_attempt(const queue::Error& error) {
+// A missing queue or policy can be supplied, so the message waits, unless it has another place to
+// go.
+Attempt failed_attempt(const queue::Error& error, QueueRole role) {
+  using enum queue::ErrorCode;
+  const bool waits = role != QueueRole::subscriber_with_dead_letters &&
+                     (error.code == queue_does_not_exist || error.code == access_denied);
   const bool is_final =
-      queue::info(error.code).sender_fault && error.code != queue::ErrorCode::request_throttled;
+      queue::info(error.code).sender_fault && error.code != request_throttled && !waits;
   return {is_final ? Attempt::failed : Attempt::retry, error.message};
 }
 
-std::vector<Attempt> attempts_of(const queue::Outcome& outcome, std::size_t count) {
-  std::vector<Attempt> attempts(count, outcome ? Attempt() : failed_attempt(outcome.error()));
+std::vector<Attempt> attempts_of(const queue::Outcome& outcome, std::size_t count, QueueRole role) {
+  std::vector<Attempt> attempts(count, outcome ? Attempt() : failed_attempt(outcome.error(), role));
   if (const auto* result = outcome ? get_if<queue::SendMessageBatchResult>(&*outcome) : nullptr)
     for (const queue::BatchFailure& failure : result->failed)
-      attempts.at(std::stoul(failure.id)) = failed_attempt(failure.error);
+      attempts.at(std::stoul(failure.id)) = failed_attempt(failure.error, role);
   return attempts;
 }
 
@@ -47,18 +52,19 @@ void check_queue(const Topic& topic, const queue::QueueName& target,
 }
 
 void send_to_queue(Topic& topic, const queue::QueueName& target,
-                   std::vector<queue::SendEntry> entries, OnAttempts done, bool dead_letters) {
+                   std::vector<queue::SendEntry> entries, OnAttempts done, QueueRole role) {
   const std::size_t count = entries.size();
   for (std::size_t i = 0; i < count; ++i) {
     entries[i].id = std::to_string(i);
     if (topic.fifo && !is_fifo(target))
       entries[i].group_id = entries[i].deduplication_id = std::nullopt;
   }
-  topic.host.call_gateway(caller_of(topic),
-                          queue::SendMessageBatch{target, std::move(entries), dead_letters},
-                          [count, done = std::move(done)](const queue::Outcome& outcome) {
-                            done(attempts_of(outcome, count));
-                          });
+  topic.host.call_gateway(
+      caller_of(topic),
+      queue::SendMessageBatch{target, std::move(entries), role == QueueRole::dead_letters},
+      [count, role, done = std::move(done)](const queue::Outcome& outcome) {
+        done(attempts_of(outcome, count, role));
+      });
 }
 
 }  // namespace canopy::topic

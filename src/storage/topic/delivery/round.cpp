@@ -167,7 +167,7 @@ void Round::send(const Subscription& subscription, Selection selection, const Jo
     if (--job->sends == 0) finish_job(*job);
   };
   send_to_queue(topic_, *subscription.target_queue, std::move(entries),
-                lifetime_.guard(std::move(on_sent)));
+                lifetime_.guard(std::move(on_sent)), role_of(subscription));
 }
 
 void Round::settle(const Subscription& subscription, const Selection& selection,

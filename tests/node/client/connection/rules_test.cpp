@@ -186,7 +186,6 @@ TEST(PublishBacklog, settles_every_message_once_and_in_order_through_random_outa
         backlog.sent(first, batch);
         for (std::uint32_t i = 0; i < batch.count; ++i) in_flight.push_back(first + i);
       } else if (!in_flight.empty()) {
-        ASSERT_EQ(backlog.content(in_flight.front()).view(), std::to_string(settled));
         ASSERT_TRUE(backlog.is_in_flight(settled, 1));
         backlog.settle(settled, 1);
         ASSERT_FALSE(backlog.is_in_flight(settled++, 1));

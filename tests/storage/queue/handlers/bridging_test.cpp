@@ -157,17 +157,14 @@ TEST_F(BridgingTest, HeadersThatCannotBeAttributesAreLeftOutAndCounted) {
   EXPECT_EQ(attributes.at("canopy.group").value, "prices");
 }
 
-TEST_F(BridgingTest, WhatTheQueueDoesNotTakeIsCounted) {
+TEST_F(BridgingTest, TheSizeLimitOfTheQueueDoesNotApply) {
   loop.create("q", {{"MaximumMessageSize", "1024"}});
   loop.ask<Bridge>(AddBridge{bridge("q")});
   const BridgeCounts counts =
       send("q", {multicast(1, std::string(1'025, 'x')), multicast(2, std::string(1'025, '\0')),
                  multicast(3, "fits")});
-  EXPECT_EQ(counts.refused, 2U);
-  EXPECT_EQ(counts.sent, 1U);
-  EXPECT_EQ(loop.bodies("q"), (Texts{"fits"}));
-  // Nothing was remembered of it.
-  EXPECT_EQ(send("q", {multicast(2, "now")}).sent, 2U);
+  EXPECT_EQ(counts.sent, 3U);
+  EXPECT_EQ(loop.bodies("q").size(), 3U);
 }
 
 TEST_F(BridgingTest, AMulticastComesOnceHoweverOftenItIsSent) {

@@ -190,7 +190,8 @@ void declare_file_send(Command& command) {
       "Each PATH arrives under its last component. Blocks that the receivers already have are\n"
       "not sent again. The command waits until every receiver has verified and synced the files,\n"
       "or until --timeout. It exits with 0 only if all have them, and names those that do not.\n\n"
-      "What a host has added or changed stays in place, with a warning.\n"
+      "What a host has added or changed stays in place. If that keeps a sent file out, the host\n"
+      "is not current, and the status is 1.\n"
       "Receivers accept --replace only with --allow-replace, and --unsafe-links only with\n"
       "--allow-unsafe-links.");
 }

@@ -187,6 +187,7 @@ class Joining {
     member.mode = queue.mode();
     member.named = command_.pattern || queue.has_subjects();
     member.start = queue.position();
+    queue.commits_late = true;
     state_.on_joined(member.index);
     join_.printer.joined(member, queue.new_consumer_at(), false);
     join_.make_ready(member);
@@ -280,7 +281,7 @@ void declare_join(Command& command) {
       .value_name("COMMAND");
   add_token_file(command, given.token_file);
   command.flag("--fail-on-loss", given.fail_on_loss,
-               "Exit with status 1 if a message may have been lost");
+               "Exit at the first loss, even a possible one, with status 1");
   command.check([&] { check_join(given); });
   command.prepare([&](Context& context) {
     select_token_form(context, given.groups, &AccessList::join, given.token);
@@ -291,7 +292,8 @@ void declare_join(Command& command) {
       "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
       "Each line starts with the group's name and a tab.\n\n"
       "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
-      "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n\n"
+      "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n"
+      "Its job goes to another worker, unless it has now failed three times.\n\n"
       "If the daemon restarts, the command gets or reports what it missed. It waits for 20 s\n"
       "unless --reconnect DURATION|forever is given.\n\n"
       "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
@@ -307,7 +309,8 @@ void declare_join(Command& command) {
       "--presence prints lines such as \"3 members (+1: b)\", at most once a second.\n\n"
       "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
       "message yet\" (the event no_last) and waits for the first message.\n\n"
-      "The exit status is 1 if --timeout expires before --count messages have arrived.");
+      "The exit status is 1 if messages were lost, or if --timeout expires before --count\n"
+      "messages have arrived.");
 }
 
 const Registration join_entry(Section::messages, 10, "join", declare_join,

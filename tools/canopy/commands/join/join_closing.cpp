@@ -6,12 +6,11 @@
 
 #include "canopy/commands/join/loss_text.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/output_reader.hpp"
 
 namespace canopy::tools {
 namespace {
 
-// How long a consumer that is exiting waits for a reader that takes nothing.
-constexpr std::chrono::seconds reader_patience{30};
 // How long a worker that is stopped waits to see whether the signal has ended its reader too.
 constexpr std::chrono::milliseconds reader_exit_time{250};
 
@@ -24,7 +23,7 @@ void report_deferred_losses(JoinSession& join, bool may_print) {
       join.printer.lost(*member, *lost);
     else
       complain(fmt::format("{}: {}", member->label, loss_text(*lost)));
-    join.note_loss();
+    join.note_loss(Certainty::certain);
   }
 }
 
@@ -100,7 +99,7 @@ void close_join(JoinSession& join, JoinDelivery& delivery) {
     try {
       if (!join.state.has(JoinStop::output_closed) && !join.lines.drain() && !join.shares()) {
         complain("warning: the output is full, so the last messages were not written");
-        join.note_loss();
+        join.note_loss(Certainty::possible);
       }
     } catch (const OutputClosed&) {
       join.state.stop(JoinStop::output_closed);
@@ -109,8 +108,6 @@ void close_join(JoinSession& join, JoinDelivery& delivery) {
       throw;
     }
   } else {
-    for (Membership& member : join.members)
-      if (!member.report->has_had_jobs) member.subscriber.reset();
     await_reader(join);
     join.lines.truncate(join.lines.written());  // the reader may have gone
   }

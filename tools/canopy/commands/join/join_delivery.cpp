@@ -97,10 +97,10 @@ void JoinDelivery::report_rejoin(Membership& member) {
 void JoinDelivery::on_notice(Membership& member, const Event& event) {
   if (const auto* lost = std::get_if<Lost>(&event)) {
     join_.printer.lost(member, *lost);
-    join_.note_loss();
+    join_.note_loss(lost->count == 0 ? Certainty::possible : Certainty::certain);
   } else if (const auto* gap = std::get_if<Gap>(&event)) {
     join_.printer.gap(member, *gap);
-    join_.note_loss();
+    join_.note_loss(gap->last == 0 ? Certainty::possible : Certainty::certain);
   } else if (const auto* presence = std::get_if<Presence>(&event)) {
     join_.printer.presence(member, *presence);
   } else if (std::holds_alternative<NoLast>(event)) {
@@ -142,7 +142,7 @@ void JoinDelivery::report_jobs(Membership& member, bool may_print) {
   if (count == 0) return;
   complain(fmt::format("{}: {} lost, because no other worker could take over", member.label,
                        counted(count, "message")));
-  join_.note_loss();
+  join_.note_loss(Certainty::certain);
   if (join_.context.json && may_print)
     join_.printer.lost(member, {count, false, LossCause::not_subscribed});
 }
@@ -226,14 +226,15 @@ void JoinDelivery::execute(Membership& member, const Message& message) {
     return;
   }
   if (stop_requested()) return;
-  // A message that makes its command fail would end one worker after another.
-  if (state_.received() != 0 || !is_mistyped(*command_.exec, status))
-    join_.jobs.forget_up_to(TakenJobs::no_line);
-  throw Failure(fmt::format("{}: the command failed with status {}{}{}", group, status,
-                            is_stored ? fmt::format(" for message #{}", message.position) : "",
-                            is_stored && member.consumer
-                                ? ", which was not committed: the next run starts with it"
-                                : ""));
+  std::string outcome = is_stored ? fmt::format(" for message #{}", message.position) : "";
+  if (is_stored && member.consumer)
+    outcome += ", which was not committed: the next run starts with it";
+  // A mistyped command says nothing about the job, which is then handed back unchanged.
+  const bool is_jobs_fault = state_.received() != 0 || !is_mistyped(*command_.exec, status);
+  if (!join_.jobs.empty() && is_jobs_fault && !join_.jobs.fail_latest())
+    outcome +=
+        fmt::format("; the job has failed {} times, and is dropped", TakenJobs::attempts_max);
+  throw Failure(fmt::format("{}: the command failed with status {}{}", group, status, outcome));
 }
 
 // Everything up to this position has been printed or processed. A gap that makes the command fail

@@ -62,14 +62,8 @@ void JoinPrinter::joined(const JoinedGroup& member, std::uint64_t new_consumer_a
                          command_.pattern ? "as a pattern" : to_string(member.mode)));
   }
   if (new_consumer_at != 0 && !json_)
-    complain(
-        fmt::format("created the consumer '{}' of {}, starting at #{}{}", command_.consumer,
-                    member.label, new_consumer_at,
-                    command_.from || new_consumer_at == 1
-                        ? ""
-                        : ": it skips all earlier messages, which --from earliest would include"));
-  if (!again && command_.until_end && !command_.from && command_.consumer.empty() && !command_.last)
-    complain("starting at the end of the log: add --from earliest to read what it holds");
+    complain(fmt::format("created the consumer '{}' of {}, starting at #{}", command_.consumer,
+                         member.label, new_consumer_at));
   if (!again && !command_.pattern && looks_like_pattern(member.group.name))
     complain(fmt::format("'{}' is taken as a literal name: add --pattern to use wildcards",
                          member.label));

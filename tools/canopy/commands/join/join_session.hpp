@@ -13,6 +13,7 @@ namespace canopy::tools {
 
 using GroupState = JoinState::Group;
 using JoinStop = JoinState::Stop;
+enum class Certainty : std::uint8_t { possible, certain };
 
 struct Membership : JoinedGroup, JobSource {
   std::size_t index = 0;
@@ -60,7 +61,8 @@ struct JoinSession {
   void note_time() {
     if (deadline && Client::Clock::now() >= *deadline) state.stop(JoinStop::timeout);
   }
-  void note_loss() {
+  void note_loss(Certainty certainty) {
+    if (certainty == Certainty::certain) state.on_loss();
     if (command.fail_on_loss) state.stop(JoinStop::loss);
   }
   bool finished() {

@@ -37,6 +37,8 @@ class JoinState {
   }
   void on_joined(std::size_t group) { joined_[group] = true; }
   void on_message() { ++received_; }
+  // The command goes on, but does not end with success.
+  void on_loss() { has_lost_ = true; }
   // A stop has left some of the received messages out of the output.
   void on_output_cut() { is_output_cut_ = true; }
   void stop(Stop reason) { stops_.set(static_cast<std::size_t>(reason)); }
@@ -59,7 +61,7 @@ class JoinState {
   bool may_commit() const { return !has(Stop::output_closed) || has(Stop::signal) || is_done(); }
 
   Result result() const {
-    if (has(Stop::loss)) return Result::failure;
+    if (has(Stop::loss) || has_lost_) return Result::failure;
     bool joining = false;
     for (std::size_t group = 0; group < groups_.size(); ++group) joining |= is_joining(group);
     const bool endless = count_ == 0 && !has_end_;
@@ -82,6 +84,7 @@ class JoinState {
   std::uint64_t count_;
   bool has_end_;
   std::uint64_t received_ = 0;
+  bool has_lost_ = false;
   bool is_output_cut_ = false;
   std::bitset<static_cast<std::size_t>(Stop::closing) + 1> stops_;
 };

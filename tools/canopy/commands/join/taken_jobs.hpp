@@ -5,7 +5,10 @@
 
 #include <deque>
 
+#include "base/number.hpp"
+#include "base/text/own_headers.hpp"
 #include "canopy/daemon/subscriber.hpp"
+#include "overlay/wire/content.hpp"
 
 namespace canopy::tools {
 
@@ -20,6 +23,8 @@ struct JobSource {
 class TakenJobs {
  public:
   static constexpr std::uint64_t no_line = UINT64_MAX;
+  // Without a limit, a job that makes its command fail would end one worker after another.
+  static constexpr unsigned attempts_max = 3;
 
   // Its line ends at this offset of the output.
   void add(JobSource& source, Message job, std::uint64_t end) {
@@ -46,6 +51,23 @@ class TakenJobs {
     for (; !empty() && jobs_.front().end <= offset; jobs_.pop_front())
       if (const Job& job = jobs_.front(); job.source->has_ended)
         job.source->subscriber->queue().confirm(job.number);
+  }
+
+  // The latest job's command has failed. abandon_all() passes the job on with a count of its
+  // failures, unless that was its last attempt, for which this returns false.
+  bool fail_latest() {
+    Job& job = jobs_.back();
+    Headers& headers = job.message.headers;
+    auto count = std::ranges::find(headers, failures_header, &Headers::value_type::first);
+    if (count == headers.end()) count = headers.emplace(headers.end(), failures_header, "0");
+    const unsigned earlier = read_decimal<unsigned>(count->second).value_or(0);
+    if (earlier >= attempts_max - 1 || headers.size() > wire::max_content_headers) {
+      forget_up_to(no_line);
+      return false;
+    }
+    count->second = std::to_string(earlier + 1);
+    if (!job.source->has_ended) job.number = client::FeedQueue::changed_job;
+    return true;
   }
 
   // Call it before the subscriptions end.

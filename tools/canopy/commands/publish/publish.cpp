@@ -13,7 +13,6 @@
 #include <canopy/error.hpp>
 
 #include "canopy/commands/publish/publish_report.hpp"
-#include "canopy/commands/publish/resumed_import.hpp"
 #include "canopy/input/input.hpp"
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/line_tally.hpp"
@@ -58,8 +57,8 @@ class Publishing final : private client::MessageSeries::Events {
   int run() {
     command_.lines ? publish_lines() : publish_one();
     progress_.clear();
-    if (!resumed_.problem().empty()) throw Failure(resumed_.problem());
     report_.finish();
+    if (unconfirmed_) throw Failure(*unconfirmed_);
     return 0;
   }
 
@@ -121,16 +120,19 @@ class Publishing final : private client::MessageSeries::Events {
     client::MessageSeries::Terms terms{publication(), context_.timeout.value_or(30s)};
     if (!command_.allow_empty) terms.subscriber_wait = client_.window();
     terms.is_feed = !context_.timeout && command_.require == 0;
+    terms.may_repeat = !command_.options.id.empty();
     Events& events = *this;
     series_ = std::make_shared<client::MessageSeries>(client_.library(), std::move(terms), events);
     client_.survive_outages([this] {
       if (!in_durable_group_) warn_of_duplicates(tally_.unconfirmed());
     });
     try {
-      lines_.emplace(client_.io(), limit_, std::bind_front(&Publishing::take_line, this), [this] {
+      const auto end = [this] {
         send_open_batch();
         ended_ = true;
-      });
+      };
+      lines_.emplace(client_.io(), limit_, std::bind_front(&Publishing::take_line, this), end,
+                     command_.binary ? LineReader::Kind::bytes : LineReader::Kind::text);
       failing_on_closed_output([this] { await_lines(); });
     } catch (const Failure& failure) {
       give_up();
@@ -152,7 +154,7 @@ class Publishing final : private client::MessageSeries::Events {
     append(line);
     // The batch takes the lines that have been read, and waits for no others.
     if (open_.count() == 1) boost::asio::post(client_.io(), [this] { send_open_batch(); });
-    return series_->has_room(open_.count()) && !resumed_.is_full();
+    return series_->has_room(open_.count());
   }
 
   void send_open_batch() {
@@ -164,25 +166,18 @@ class Publishing final : private client::MessageSeries::Events {
   // Answers are waited for as long as --timeout says since the last one, and lines for ever.
   void await_lines() {
     const auto is_done = [this] { return series_->is_settled() && (ended_ || failure_); };
-    const auto must_compare = [this] { return series_->is_idle() && resumed_.is_full(); };
     const client::Client& library = client_.library();
     while (!is_done()) {
       if (stop_requested()) throw Failure("interrupted");
-      if (must_compare()) {
-        resumed_.compare(context_, group_, command_);
-        series_->resume();
-        continue;
-      }
       const bool awaits_answer = library.awaits_publish_answer();
       const auto has_news = [&, before = client_.activity()] {
-        return is_done() || stop_requested() || must_compare() || client_.activity() != before ||
+        return is_done() || stop_requested() || client_.activity() != before ||
                library.awaits_publish_answer() != awaits_answer;
       };
       if (!client_.run(has_news, awaits_answer ? answer_deadline() : Client::Deadline()))
         throw Failure("timed out");
     }
     if (failure_) throw Failure(*failure_);
-    resumed_.compare(context_, group_, command_);
     if (first_skipped_) throw Failure(*first_skipped_);
   }
 
@@ -213,10 +208,7 @@ class Publishing final : private client::MessageSeries::Events {
     }
   }
 
-  Verdict on_outcome(std::uint64_t number, const node::BatchOutcome& outcome,
-                     const client::PublishBacklog& sent) override {
-    if (!outcome.error && !command_.options.id.empty())
-      resumed_.note(number, outcome.count, outcome.first, sent);
+  Verdict on_outcome(std::uint64_t number, const node::BatchOutcome& outcome) override {
     judge(number, outcome);
     return failure_ ? Verdict::stop : Verdict::go_on;
   }
@@ -226,7 +218,7 @@ class Publishing final : private client::MessageSeries::Events {
   }
 
   void on_room() override {
-    if (lines_ && series_->has_room(open_.count()) && !resumed_.is_full()) lines_->resume();
+    if (lines_ && series_->has_room(open_.count())) lines_->resume();
   }
 
   // Only a file has a known size.
@@ -254,6 +246,8 @@ class Publishing final : private client::MessageSeries::Events {
     in_durable_group_ = first.persisted && first.stored_in.empty();
     if (const std::string problem = report_.shortfall(first); !problem.empty() && !failure_)
       failure_.emplace(what(number) + ": " + problem);
+    if (const std::string silent = report_.silent_members(first); !silent.empty() && !unconfirmed_)
+      unconfirmed_.emplace(what(number) + ": " + silent, static_cast<unsigned>(errc::unconfirmed));
   }
 
   void fail(std::uint64_t number, const node::BatchOutcome& outcome) {
@@ -311,10 +305,10 @@ class Publishing final : private client::MessageSeries::Events {
   LineTally tally_;
   std::optional<Failure> failure_;        // the first, which ends the command
   std::optional<Failure> first_skipped_;  // see MessageSeries::outlives_subscribers()
+  std::optional<Failure> unconfirmed_;    // the first that a member has not answered
   bool is_skipping_ = false;              // no line has been accepted since the latest of those
   bool in_durable_group_ = false;  // whose subscribers get a line once, however often it is sent
   ProgressBar progress_;
-  ResumedImport resumed_;
 };
 
 int run_publish(Context& context, const PublishCommand& command) {
@@ -328,6 +322,8 @@ void declare_publish(Command& command) {
   const cli::Option text =
       command.option("text", given.text, "The message, or - for standard input").value_name("TEXT");
   command.flag("--lines", given.lines, "Send each line of standard input as a message");
+  command.flag("--binary", given.binary,
+               "With --lines: take any bytes between line feeds, and not only UTF-8 text");
   command.option("--header", given.header_words, "A header for each message; repeatable")
       .value_name("KEY=VALUE")
       .repeatable();
@@ -336,6 +332,7 @@ void declare_publish(Command& command) {
                       static_cast<clients::PublishChoices&>(given) = clients::read_publish(flags);
                     });
   command.check([&given, text] {
+    if (given.binary && !given.lines) throw UsageError("publish: --binary needs --lines");
     if (given.lines && given.text.empty()) given.text = "-";
     if (given.lines && given.text != "-")
       throw UsageError("publish: --lines reads standard input: give - instead of the text");
@@ -349,7 +346,7 @@ void declare_publish(Command& command) {
       "--ack members waits until every member confirms the message, for at most 10 s (25 s with\n"
       "canopyd --profile wan, or just under --timeout). It prints the number of confirmations\n"
       "and names subtrees that did not answer or were lost in the last minute. The exit status\n"
-      "is 0 if the root has the message, unless fewer than --require members confirmed it.\n\n"
+      "is then 1, unless --require says how many confirmations are enough.\n\n"
       "--lines sends batches, and reads its input only as fast as the subscribers take them.\n"
       "That wait does not count towards --timeout. Lines over the root's rate limit (canopyd\n"
       "--limit-publish-messages) are retried in order, until none has been accepted for\n"
@@ -358,7 +355,8 @@ void declare_publish(Command& command) {
       "unconfirmed lines are sent again, and a durable group stores each of them once. If the\n"
       "subscribers stay away for longer, it skips the lines that nobody takes, and goes on.\n\n"
       "A durable group remembers an --id for 10 minutes. With --lines, the id names the whole\n"
-      "input, so running the command again stores only the lines that are missing.\n\n"
+      "input, so running the command again stores only the lines that are missing. A message or\n"
+      "line that differs from the stored one is refused.\n\n"
       "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
       "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
       "until\n"

@@ -8,6 +8,7 @@ namespace canopy::tools {
 struct PublishCommand : GroupCommand, clients::PublishChoices {
   std::string text;  // "-": from standard input
   bool lines = false;
+  bool binary = false;
   std::vector<std::string> header_words;
   wire::Headers headers;
 };

@@ -178,6 +178,12 @@ std::string PublishReport::shortfall(const PublishResult& published) const {
   return text;
 }
 
+std::string PublishReport::silent_members(const PublishResult& published) const {
+  // A part of the tree without a name only may have had members.
+  if (command_.require != 0 || published.unreachable.empty()) return {};
+  return "published, but not confirmed by " + unreachable_text(published);
+}
+
 json::object PublishReport::to_json(const PublishResult& published) const {
   json::object object;
   put_group(object, group_);

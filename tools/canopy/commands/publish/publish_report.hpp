@@ -20,6 +20,8 @@ class PublishReport {
 
   // Explains why the message fails --require. Empty if it does not.
   std::string shortfall(const PublishResult& published) const;
+  // Names the members that have not confirmed it. Empty if there are none, or with --require.
+  std::string silent_members(const PublishResult& published) const;
   std::string name() const;
 
  private:

@@ -20,14 +20,13 @@ const boost::json::object& object_in(const boost::json::object& object, std::str
   return value && value->is_object() ? value->get_object() : none;
 }
 
-bool needs_decoding(const QueueWork& command, const boost::json::object& message) {
+bool is_encoded(const boost::json::object& message) {
   const auto& encoding =
       object_in(object_in(message, "MessageAttributes"), queue::encoding_attribute);
-  return command.decode && text_of(encoding, "StringValue") == "base64";
+  return text_of(encoding, "StringValue") == "base64";
 }
 
-ShellCommand::Variables attribute_variables(const QueueWork& command,
-                                            const boost::json::object& message) {
+ShellCommand::Variables attribute_variables(const boost::json::object& message) {
   const boost::json::object& attributes = object_in(message, "MessageAttributes");
   ShellCommand::Variables variables = without_inherited(attribute_variable_prefix);
   std::size_t room = attribute_variables_bytes_max;
@@ -36,7 +35,7 @@ ShellCommand::Variables attribute_variables(const QueueWork& command,
     for (const auto& attribute : attributes) {
       const std::string_view key = attribute.key();
       if (key.starts_with("canopy.") != own) continue;
-      if (key == queue::encoding_attribute && needs_decoding(command, message)) continue;
+      if (key == queue::encoding_attribute && is_encoded(message)) continue;
       const boost::json::object& given = object_in(attributes, key);
       const bool is_binary = given.contains("BinaryValue");
       const std::string name =
@@ -57,9 +56,8 @@ ShellCommand::Variables attribute_variables(const QueueWork& command,
   return variables;
 }
 
-ShellCommand::Variables job_variables(const QueueWork& command,
-                                      const boost::json::object& message) {
-  ShellCommand::Variables variables = attribute_variables(command, message);
+ShellCommand::Variables job_variables(const boost::json::object& message) {
+  ShellCommand::Variables variables = attribute_variables(message);
   const boost::json::object& system = object_in(message, "Attributes");
   variables["CANOPY_MESSAGE_ID"] = text_of(message, "MessageId");
   variables["CANOPY_MESSAGE_GROUP"] = text_of(system, "MessageGroupId");
@@ -69,10 +67,9 @@ ShellCommand::Variables job_variables(const QueueWork& command,
 
 }  // namespace
 
-std::optional<std::string> QueueJob::input_of(const QueueWork& command,
-                                              const boost::json::object& message) {
+std::optional<std::string> published_payload(const boost::json::object& message) {
   std::string body = text_of(message, "Body");
-  if (needs_decoding(command, message)) return queue::decode_payload(body);
+  if (is_encoded(message)) return queue::decode_payload(body);
   return body;
 }
 
@@ -84,7 +81,7 @@ QueueJob::QueueJob(Context& context, const QueueWork& command, const boost::json
           context.client.io(), (context.json ? "exec >&2\n" : "") + command.exec,
           fmt::format("CANOPY_RUN={}-{}", ::getpid(), id_), input, std::nullopt,
           [this](const ShellCommand::Result& result) { status_ = result.status; },
-          job_variables(command, message)) {
+          job_variables(message)) {
   kill_at_forced_exit(shell_.process_group());
 }
 

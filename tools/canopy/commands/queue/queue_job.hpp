@@ -11,18 +11,18 @@ struct QueueWork : QueueCommand {
   std::string exec;
   std::uint64_t count = 0;  // 0: no limit
   std::uint64_t visibility_seconds = 30;
-  bool decode = false;
+  bool decode = false;  // it has no effect
   std::optional<std::chrono::milliseconds> grace;
 };
+
+// The bytes that were sent or published: a bridge writes binary payloads in base64. Nothing if the
+// body is not the base64 that the message declares.
+std::optional<std::string> published_payload(const boost::json::object& message);
 
 class QueueJob {
  public:
   // With --grace, the time between SIGTERM and SIGKILL.
   static constexpr std::chrono::seconds kill_delay{5};
-
-  // The standard input for a received message. Nothing if --decode finds invalid base64.
-  static std::optional<std::string> input_of(const QueueWork& command,
-                                             const boost::json::object& message);
 
   // Starts the command, or throws Failure.
   QueueJob(Context& context, const QueueWork& command, const boost::json::object& message,

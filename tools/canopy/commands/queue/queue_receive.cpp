@@ -7,8 +7,10 @@
 #include <fmt/format.h>
 
 #include "canopy/commands/queue/queue_commands.hpp"
+#include "canopy/commands/queue/queue_job.hpp"
 #include "canopy/commands/queue/receive_stream.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/output_reader.hpp"
 #include "canopy/output/payload_format.hpp"
 
 namespace canopy::tools {
@@ -82,7 +84,7 @@ class MessagePrinter {
   void print(const json::object& message, bool with_handle) {
     if (json_) return print_as_json(message);
     std::string text;
-    format_.append(text, text_of(message, "Body"));
+    format_.append(text, published_payload(message).value_or(text_of(message, "Body")));
     tools::print(text);
     if (!with_handle) return;
     const std::string handle = "receipt handle " + text_of(message, "ReceiptHandle");
@@ -117,8 +119,10 @@ class Receiving {
       quickest_ = std::min(quickest_, steady_clock::now() - asked);
       for (const json::value& message : messages)
         printer_.print(message.as_object(), !command_.remove);
-      if (command_.remove && !messages.empty())
+      if (command_.remove && !messages.empty()) {
+        await_output_read();
         client.retry(DaemonService::queues, [&] { remove(messages); });
+      }
       received_ += messages.size();
       if (messages.empty() && steady_clock::now() >= until_) break;
       if (messages.size() == batch_entries_max && should_stream()) stream();
@@ -217,9 +221,9 @@ void declare_queue_receive(Command& command) {
   auto& given = runs_on_queue(command, run_queue_receive);
   command.footer(
       "A message that is not deleted reappears after the visibility timeout. With\n"
-      "--delete a message is deleted once it has been printed.\n"
-      "Each body is printed on one line, with tabs and line breaks as backslash escapes. Use\n"
-      "--json to keep the exact bodies.");
+      "--delete a message is deleted once it has been printed, and read from the pipe.\n"
+      "Each body is printed on one line, with backslash escapes. What a bridge has encoded in\n"
+      "base64 is decoded. --json gives the bodies as they are stored.");
   add_queue(command, given.queue);
   add_count(command, "--max", given.messages_max, "Maximum number of messages (default 1)");
   in_whole_seconds(

@@ -57,7 +57,7 @@ class QueueWorker {
   static constexpr Seconds pause_max{10};
   // This leaves time to report a silent daemon before the program is ended.
   static constexpr auto answer_stop_grace = stop_time_max - std::chrono::milliseconds(500);
-  static constexpr int undecodable = 1;  // the status of a job that --decode refuses
+  static constexpr int undecodable = 1;  // the status of a job with invalid base64
 
   // What --grace adds to the limits of stop_signals.hpp.
   std::chrono::milliseconds extra_stop_time() const {
@@ -200,7 +200,7 @@ class QueueWorker {
     const auto received_at = Clock::now();
     // Returning a job uses up one of its attempts, so --grace also covers one that arrives late.
     if (command_.grace ? stop_overdue(*command_.grace) : stop_requested()) return std::nullopt;
-    const auto input = QueueJob::input_of(command_, message);
+    const auto input = published_payload(message);
     if (!input) return undecodable;
     job_.emplace(context_, command_, message, *input);
     try {
@@ -230,7 +230,7 @@ class QueueWorker {
     } else {
       complain(fmt::format("{}: {}; the message returns within {} s", id,
                            job_ ? fmt::format("--exec exited with status {}", *status)
-                                : "--decode found a body that is not base64",
+                                : "its canopy.encoding is base64, but its body is not",
                            command_.visibility_seconds));
     }
     job_.reset();
@@ -300,7 +300,8 @@ void declare_queue_work(Command& command) {
       .time_in(std::chrono::seconds(1))
       .range(1, 43'200)
       .value_name("DURATION");
-  command.flag("--decode", given.decode, "Decode the bodies that a bridge has encoded in base64");
+  command.flag("--decode", given.decode,
+               "Decode what a bridge has encoded in base64 (the default)");
   command
       .option_read_by(
           "--grace", [&](const std::string& text) { return read_grace(text, given); },

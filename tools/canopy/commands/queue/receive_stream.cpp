@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "canopy/output/output_reader.hpp"
 #include "io/clock.hpp"
 
 namespace canopy::tools {
@@ -89,6 +90,7 @@ void ReceiveStream::print_oldest() {
   }
   try {
     for (const json::value& message : *messages) print_(message.as_object());
+    if (removes_) await_output_read();
   } catch (...) {
     confirm_deletions();  // of the messages that were printed before the output ended
     throw;

@@ -33,8 +33,11 @@ constexpr std::uint64_t replies_max = 1000;  // that the daemon keeps
 
 // A terminal gets the reply's own lines and tabs. Anything else gets one escaped line.
 std::vector<std::string> reply_lines(std::string_view payload, int descriptor) {
-  if (::isatty(descriptor) == 0) return {escaped(payload)};
   std::vector<std::string> lines(1);
+  if (::isatty(descriptor) == 0) {
+    append_escaped(lines.back(), payload);
+    return lines;
+  }
   while (true) {
     const std::size_t end = payload.find_first_of("\t\n");
     const bool is_tab = end != std::string_view::npos && payload[end] == '\t';
@@ -95,8 +98,11 @@ class Requesting {
         print_line(command_.all ? fmt::format("{}\t{}", peer, line) : line);
       return;
     }
-    std::string lead = fmt::format("{}: {} has failed with status {}{}", command_.group, peer,
-                                   reply.status, payload.empty() ? "" : ": ");
+    std::string lead =
+        fmt::format("{}: {} has failed with status {}", command_.group, peer, reply.status);
+    for (const auto& [key, value] : reply.headers)
+      if (key == "Nats-Service-Error") lead += fmt::format(" ({})", value);
+    if (!payload.empty()) lead += ": ";
     for (const std::string& line : reply_lines(payload, STDERR_FILENO))
       complain(std::exchange(lead, "  ") + line);
   }
@@ -135,7 +141,13 @@ class Requesting {
       throw Failure(fmt::format("{}: {} of {} replies arrived, and all responders have finished",
                                 command_.group, good_, command_.replies));
     const bool enough = command_.replies != 0;
-    return good_ != 0 && (enough || failed_ == 0) ? 0 : 1;
+    return good_ != 0 && (enough || (failed_ == 0 && !lacks_reply())) ? 0 : 1;
+  }
+
+  // Whether it is certain that a responder has not answered a request to all.
+  bool lacks_reply() const {
+    return command_.all && !ended_->complete &&
+           repliers_.size() + ended_->declined < ended_->members.value_or(0);
   }
 
   std::string incompleteness() const {
