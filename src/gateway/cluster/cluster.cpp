@@ -110,7 +110,7 @@ class Cluster::Assembly : ClusterParts {
   void admit_embedded_queues();
   void heard(const Notice& notice);
   void announce();
-  void announce_stop_if_empty();
+  void announce_stop();
   void announce_absent_queues();
   void update_status();
   void update_name_problems();
@@ -273,7 +273,7 @@ void Cluster::Assembly::stop() {
   startup_ = {};
   if (started) commands->stop();
   if (started && pools) pools->close();
-  if (started && ring && !group->has_left()) announce_stop_if_empty();
+  if (started && ring && !group->has_left()) announce_stop();
   // Gives the last answers time to reach the link.
   if (started) loop.run([this] { forwarder->channel().flush(loop.now()); });
   loop.stop();
@@ -408,15 +408,15 @@ void Cluster::Assembly::announce_absent_queues() {
 }
 
 // If the notice is late or lost, the others treat the stop like a crash.
-void Cluster::Assembly::announce_stop_if_empty() {
+void Cluster::Assembly::announce_stop() {
   const auto done = std::make_shared<std::promise<void>>();
   const std::future<void> announced = done->get_future();
   loop.post([this, done] {
     list_names(*dispatcher, own(), [this, done](const Listing& listing) {
-      if (listing && listing->names.empty() && !listing->has_arrivals && !listing->has_exports) {
-        local.detach(own());
-        group->publish(EmptyStopNotice{self});
-      }
+      const bool is_empty =
+          listing && listing->names.empty() && !listing->has_arrivals && !listing->has_exports;
+      local.detach(own());
+      group->publish(StopNotice{self, is_empty});
       done->set_value();
     });
   });
@@ -428,7 +428,8 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (move != nullptr) locator->moved(move->name, move->home);
   if (!ring) return;
   if (move != nullptr) ring->record(move->name, move->home);
-  if (const auto* stop = std::get_if<EmptyStopNotice>(&notice)) ring->stopped_empty(stop->gateway);
+  if (const auto* stop = std::get_if<StopNotice>(&notice))
+    ring->stopped(stop->gateway, stop->is_empty);
   if (const auto* empty = std::get_if<EmptyPoolsNotice>(&notice)) {
     for (const std::string& pool : empty->pools) ring->forget_if_empty(pool);
     update_status();  // for a `canopy doctor` right after `canopy ring --forget`

@@ -27,9 +27,9 @@ struct RemovalNotice {
 struct ForgetNotice {
   std::string pool;
 };
-// A gateway stops with an empty store.
-struct EmptyStopNotice {
+struct StopNotice {
   GatewayAddress gateway;
+  bool is_empty = false;  // its store
 };
 // These gateways may be forgotten by those who cannot reach them and know of no queue there.
 struct EmptyPoolsNotice {
@@ -44,7 +44,7 @@ struct AbsentQueuesNotice {
   std::vector<queue::op::NameInfo> names;
   bool is_firsthand = false;  // the sender's process has heard that gateway
 };
-using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice, ForgetNotice, EmptyStopNotice,
+using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice, ForgetNotice, StopNotice,
                             EmptyPoolsNotice, DrainNotice, AbsentQueuesNotice>;
 
 class PlacementGroup {

@@ -87,7 +87,8 @@ std::vector<Finding> assess_gateway(const GatewayFacts& gateway) {
           fmt::format("; {} more are not listed", texts.size() - findings_per_check_max);
   };
   warn("storage", gateway.twins, " exists both in this gateway's store and elsewhere",
-       "Empty this gateway's copy and delete it here. The name then refers to the other one.");
+       "Choose one copy to keep. Empty the other, and delete it through its own gateway. With "
+       "`--queue-scope local`, a gateway keeps all of its queues apart instead.");
   warn("storage", gateway.lost_stores, "",
        "Restore that gateway's data directory, create the missing ones again, or give them up with "
        "`canopy storage forget peer:NAME`.");

@@ -229,12 +229,13 @@ bool RingDirectory::forget_if_empty(const std::string& pool) {
   return true;
 }
 
-void RingDirectory::stopped_empty(const GatewayAddress& gateway) {
+void RingDirectory::stopped(const GatewayAddress& gateway, bool is_empty) {
   const PartitionId partition = placement::embedded_partition(gateway.peer.name);
   const auto found = stores_.find(partition.pool);
   if (found == stores_.end() || partition == own_ || dispatcher_.owner(partition).id != gateway.id)
     return;
   dispatcher_.set_owner(partition, {});
+  if (!is_empty) return;
   set_queues(partition.pool, {});
   forget_if_empty(partition.pool);
 }

@@ -32,8 +32,8 @@ class RingDirectory final : public Directory {
   bool forget_if_empty(const std::string& pool);
   // Does that for the gateways whose latest list has been fetched. Call it regularly.
   void forget_absent_gateways();
-  // The gateway itself has reported that it is stopping with an empty store.
-  void stopped_empty(const GatewayAddress& gateway);
+  // The gateway itself has reported that it is stopping.
+  void stopped(const GatewayAddress& gateway, bool is_empty);
   // The empty gateways that this process has forgotten most recently.
   std::vector<std::string> forgotten() const { return {forgotten_.begin(), forgotten_.end()}; }
 

@@ -251,7 +251,9 @@ class Queues(NoLossCase):
         c.stop()
         b.cli("queue", "create", "jobs")
         b.stop()
-        self.wait(lambda: "peer:b" in a.try_cli("doctor").stdout)
+        a.cli("queue", "create", "other")
+        for listing in ("bridge", "list"), ("topic", "ls"):
+            self.assertIn("in peer:b may be missing", a.cli(*listing, status=1))
         c.restart()
         self.wait(lambda: "jobs" in c.try_cli("queue", "ls").stdout)
         c.cli("queue", "create", "jobs", status=1)

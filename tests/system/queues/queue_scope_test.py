@@ -108,7 +108,7 @@ class QueueScope(ClusterCase):
             codes = threads.map(lambda action: a.error_of(action, QueueName="remote"),
                                 ["GetQueueUrl", "CreateQueue"])
             self.assertEqual(set(codes), {"ServiceUnavailable"})
-        self.assertEqual((queues.result().returncode, topics.result().returncode), (1, 0))
+        self.assertEqual((queues.result().returncode, topics.result().returncode), (1, 1))
         self.assertRegex(queues.result().stdout, "remote +- +- +-")
         self.assertIn("topics in peer:b may be missing", topics.result().stderr)
         a.cli("storage", "rm", "peer:b")

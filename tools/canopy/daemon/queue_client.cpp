@@ -182,6 +182,22 @@ QueueReply QueueClient::ask(std::string_view action, std::string json, Duration 
   return *std::move(reply);
 }
 
+// The daemon refuses this call to some tokens.
+bool QueueClient::reaches_all_storage(std::string_view listed) {
+  const auto reply = start("Storage.ls", {});
+  context_.client.run([&] { return reply->has_value() || context_.client.hung_up(); },
+                      context_.deadline());
+  if (!reply->has_value() || (*reply)->failure) return true;
+  const json::object storage = (*reply)->object();
+  for (const json::value& partition : storage.at("partitions").as_array()) {
+    if (text_of(partition.as_object(), "problem").empty()) continue;
+    complain(fmt::format("the {} in {} may be missing: see `canopy storage ls`", listed,
+                         text_of(partition.as_object(), "pool")));
+    return false;
+  }
+  return true;
+}
+
 std::optional<std::uint64_t> QueueClient::number(std::string_view attribute) {
   json::object question = parameters();
   question["AttributeNames"].emplace_array().emplace_back(attribute);

@@ -62,6 +62,8 @@ class QueueClient {
   QueueReply ask(std::string_view action, std::string json, Duration wait = {});
   // A numeric attribute of the queue, or nothing if the daemon refuses to tell.
   std::optional<std::uint64_t> number(std::string_view attribute);
+  // Listings leave out the stores that are away. Warns that `listed` may be missing if one is.
+  bool reaches_all_storage(std::string_view listed);
 
  private:
   Context& context_;

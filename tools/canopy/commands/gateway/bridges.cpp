@@ -140,7 +140,8 @@ int run_bridge_list(Context& context) {
   json::array list;
   for (const json::value& bridge : bridges) list.push_back(bridge_json(context, bridge));
   context.report({{"bridges", list}}, bridges_table(bridges));
-  return 0;
+  const QueueScope daemons_own;
+  return QueueClient(context, daemons_own, "").reaches_all_storage("bridges") ? 0 : 1;
 }
 
 void add_bridge_names(Command& command, BridgeCommand& given) {

@@ -178,22 +178,7 @@ class TopicCommands {
       rows.push_back({name, arn});
     }
     client_.context().report({{"topics", list}}, table(rows));
-    warn_of_absent_storage();
-  }
-
-  // Listings leave out the stores that are away. Gateways that share nothing refuse this call.
-  void warn_of_absent_storage() {
-    const auto reply = client_.start("Storage.ls", {});
-    Context& context = client_.context();
-    context.client.run([&] { return reply->has_value() || context.client.hung_up(); },
-                       context.deadline());
-    if (!reply->has_value() || (*reply)->failure) return;
-    const json::object storage = (*reply)->object();
-    for (const json::value& partition : storage.at("partitions").as_array()) {
-      if (text_of(partition.as_object(), "problem").empty()) continue;
-      return complain(fmt::format("the topics in {} may be missing: see `canopy storage ls`",
-                                  text_of(partition.as_object(), "pool")));
-    }
+    if (!client_.reaches_all_storage("topics")) throw Failure("the list is incomplete");
   }
 
   void list_subscriptions() {
