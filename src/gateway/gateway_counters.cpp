@@ -87,10 +87,7 @@ void add_bridges(const CounterSink& add, const BridgeCounts& bridges) {
        warns("loss", "bridges missed messages of their groups",
              "Bridge from a durable group with enough retention. See `canopy bridge list`.")});
   add(bridges.refused,
-      {"bridge.refused", "Messages that were too large for the queue.",
-       warns("loss", "bridges refused messages that were too large for their queues or topics",
-             "The daemon's log identifies them. Publish smaller payloads, or raise "
-             "MaximumMessageSize if it is below its maximum. See `canopy bridge list`.")});
+      {"bridge.refused", "Messages that were too large for the queue, before 0.7.0."});
   add(bridges.encoded, {"bridge.encoded", "Messages that bridges stored as Base64."});
   add(bridges.headers_left_out,
       {"bridge.headers_left_out", "Headers that could not become message attributes.",

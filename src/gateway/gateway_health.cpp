@@ -114,7 +114,6 @@ void take_bridges(const std::vector<BridgeInfo>& bridges, Answers& answers) {
     const std::string name = fmt::format("'{}' to '{}'", bridge.group.name, bridge.queue);
     add_affected(answers.affected_bridges, "bridge.lost", bridge.counts.lost, name);
     add_affected(answers.affected_bridges, "bridge.late", bridge.counts.late, name);
-    add_affected(answers.affected_bridges, "bridge.refused", bridge.counts.refused, name);
     if (!bridge.problem.empty())
       answers.bridges.push_back(
           fmt::format("the bridge from {} does not work: {}", name, bridge.problem));

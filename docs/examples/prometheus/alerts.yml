@@ -79,7 +79,6 @@ groups:
           or increase(canopy_tree_order_gaps_total[5m]) > 0
           or increase(canopy_node_messages_lost_total[5m]) > 0
           or increase(canopy_bridge_lost_total[5m]) > 0
-          or increase(canopy_bridge_refused_total[5m]) > 0
           or ignoring (check, severity) canopy_findings{check="loss"} > 0
         labels: {severity: warning}
         annotations: {summary: "Messages were lost at {{ $labels.instance }}. See `canopy doctor`."}
