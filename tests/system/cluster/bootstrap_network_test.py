@@ -97,6 +97,7 @@ class NetworkTest(ClusterCase):
         ip("address", "add", "fd77::2/64", "nodad")
         self.addCleanup(ip, "address", "del", "fd77::2/64")
         ip("route", "add", "::/0")
+        self.addCleanup(ip, "route", "del", "::/0")
         b.listen = "[::]:7400"
         a.launch()
         b.launch(*b.data_flag, *joins([a]), "--limit-departure", "500ms")

@@ -177,8 +177,11 @@ class RandomDeployments(FileCase):
         def holds():
             for host in self.running():
                 if not host.receiver.is_running():
-                    self.assertEqual(host.receiver.process.returncode, -9, host.receiver.log_tail())
-                    self.kills += 1
+                    # It may have started while its daemon was restarting.
+                    status, last_words = host.receiver.process.returncode, host.receiver.log_tail()
+                    is_early = status == 1 and "no daemon answers" in last_words.splitlines()[-1]
+                    self.assertTrue(is_early or status == -9, f"{status}: {last_words}")
+                    self.kills += not is_early
                     self.start_host(host)
             return condition()
 

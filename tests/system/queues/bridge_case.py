@@ -80,7 +80,9 @@ def bridge(gateway, group, mode=None, queue=None):
 
 
 def column(gateway, name):
-    return [row[name] for row in gateway.query("bridge", "list")["bridges"]]
+    result = gateway.try_cli("--json", "bridge", "list")
+    assert result.returncode == ("may be missing" in result.stderr), result
+    return [row[name] for row in json.loads(result.stdout)["bridges"]]
 
 
 class BridgeCase(ClusterCase):

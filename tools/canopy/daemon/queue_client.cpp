@@ -190,7 +190,8 @@ bool QueueClient::reaches_all_storage(std::string_view listed) {
   if (!reply->has_value() || (*reply)->failure) return true;
   const json::object storage = (*reply)->object();
   for (const json::value& partition : storage.at("partitions").as_array()) {
-    if (text_of(partition.as_object(), "problem").empty()) continue;
+    const bool answers = partition.at("local") == true || !partition.at("queues").is_null();
+    if (answers || text_of(partition.as_object(), "problem").empty()) continue;
     complain(fmt::format("the {} in {} may be missing: see `canopy storage ls`", listed,
                          text_of(partition.as_object(), "pool")));
     return false;
