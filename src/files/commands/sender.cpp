@@ -430,9 +430,12 @@ void Sender::finish_if_settled() {
                                         doubtful, all.size())});
   stop({});
   // The transfer stands, so only its sender is told.
-  if (const std::size_t behind = schedule_->hosts_not_current(); behind != 0)
-    result_ = {errc::unconfirmed,
-               fmt::format("{} of {} receivers are not current", behind, all.size())};
+  const std::size_t behind = schedule_->hosts_not_current();
+  if (behind == 0) return;
+  result_ = {errc::unconfirmed,
+             fmt::format("{} of {} receivers are not current", behind, all.size())};
+  // A receiver that restarts now reports without its shortfall, but the result must still name it.
+  warnings_.insert_range(warnings_.begin(), schedule_->shortfalls());
 }
 
 void Sender::stop(const Problem& reason) {
@@ -472,6 +475,8 @@ std::vector<FileTransfer> Sender::transfers() const {
   if (content_.version) transfer.version = transfer_id(content_.version->offer());
   if (schedule_) transfer.receivers = schedule_->receivers(env_.now());
   if (schedule_) transfer.warnings = schedule_->shortfalls();
+  std::erase_if(transfer.warnings,
+                [this](const std::string& text) { return std::ranges::contains(warnings_, text); });
   transfer.warnings.insert(transfer.warnings.end(), warnings_.begin(), warnings_.end());
   for (ReceiverStatus& each : transfer.receivers)
     if (phase_ == Phase::closing && is_sealed(offer_) && result_.code != errc::conflict &&
