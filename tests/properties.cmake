@@ -1,16 +1,18 @@
 # The Python tests whose ctest properties differ from the defaults. system/schedule.cmake has the
 # C++ cases, which are known only after the build.
 
-# These measure times or keep the whole machine busy.
+# These measure times, publish at a fixed rate, or keep the whole machine busy.
 canopy_test_properties(RUN_SERIAL ON FILES
   compat/package_upgrade_test.py
   system/cluster/chaos_test.py
   system/cluster/everyday_test.py
   system/cluster/front_ends_test.py
+  system/cluster/secret_traffic_test.py
   system/groups/canopy_flow_test.py
   system/packaging/procedures_test.py
   system/packaging/release_test.py
-  system/scale/canopy_bench_test.py)
+  system/scale/canopy_bench_test.py
+  system/scale/short_outage_test.py)
 
 # These may have to build a release first.
 canopy_test_properties(TIMEOUT 2400 FILES
@@ -47,11 +49,6 @@ if("$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
   canopy_test_properties(RUN_SERIAL ON FILES
     system/packaging/install_test.py
     system/http/canopy_remote_test.py)
-endif()
-
-if(CANOPY_SANITIZE)
-  # Its six instrumented daemons need both cores to keep up with the load.
-  canopy_test_properties(RUN_SERIAL ON FILES system/scale/short_outage_test.py)
 endif()
 
 # A new build has no record of times, and a long test that starts late would end alone.
