@@ -182,12 +182,15 @@ QueueReply QueueClient::ask(std::string_view action, std::string json, Duration 
   return *std::move(reply);
 }
 
-// The daemon refuses this call to some tokens.
 bool QueueClient::reaches_all_storage(std::string_view listed) {
   const auto reply = start("Storage.ls", {});
   context_.client.run([&] { return reply->has_value() || context_.client.hung_up(); },
                       context_.deadline());
-  if (!reply->has_value() || (*reply)->failure) return true;
+  if (!reply->has_value()) {
+    complain(fmt::format("some {} may be missing: the daemon has not listed its stores", listed));
+    return false;
+  }
+  if ((*reply)->failure) return true;  // the daemon refuses this call to some tokens
   const json::object storage = (*reply)->object();
   for (const json::value& partition : storage.at("partitions").as_array()) {
     const bool answers = partition.at("local") == true || !partition.at("queues").is_null();
