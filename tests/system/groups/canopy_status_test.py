@@ -31,8 +31,9 @@ class StatusTest(FlowCase):
 
     def test_unwritten_lines_count_as_a_loss(self):
         reader = self.subscribe(self.first, "--fail-on-loss", pipe=True)
-        self.finish(self.publish(self.first, self.lines(200, 1000), "--ack", "members"))
-        reader.stdout.readline()
+        # Once it has begun to write a line that exceeds the pipe, the rest is certain to be left.
+        self.finish(self.publish(self.first, self.lines(1, 200_000)))
+        reader.stdout.read(1)
         reader.terminate()
         self.assertEqual(reader.wait(DEADLINE_S), 1)
         self.assertIn("not written", reader.err.read_text())
