@@ -341,7 +341,11 @@ void Receiver::review() {
     if (download.phase() == Phase::refused && ends && !download.owes_report())
       return stop({errc::unavailable, download.offer().label() + ": " + download.status().problem});
   }
-  if (has_enough() && !reporting && commands_.size() == 0) return stop({});
+  if (has_enough() && !reporting && commands_.size() == 0) {
+    const std::string reason = gap();
+    if (reason.empty()) return stop({});
+    return stop({errc::unavailable, "the directory is not current: " + reason});
+  }
   if (options_.until_current && !has_enough() && (has_all() || places() == 0)) {
     const std::string reason = has_all() ? gap() : "it needs more transfers than --count allows";
     if (reason.empty())

@@ -27,6 +27,11 @@ std::string_view without_comment(std::string_view line) {
 const char* problem_with_secret(std::string_view secret) {
   if (!std::ranges::all_of(secret, [](char c) { return c > ' ' && c <= '~'; }))
     return "a secret must be one word of printable ASCII characters";
+  // Another host's copy would probably lack these, and so have another secret.
+  if (secret.find_first_of("\"'") == 0 && secret.ends_with(secret.front()))
+    return "write the secret without quotes";
+  if (secret.find('=') < secret.find_last_not_of('='))
+    return "write the secret alone, without NAME= before it";
   if (secret.size() < secret_size_min)
     return "the secret is short enough to guess: it needs at least 32 characters";
   if (std::set(secret.begin(), secret.end()).size() < distinct_characters_min)

@@ -52,6 +52,10 @@ std::string needed_token(Rights wanted) {
   return fmt::format("this needs a token with the {} right", named->first);
 }
 
+bool only_sends(std::string_view action) {
+  return action.starts_with("SendMessage") || action == "GetQueueUrl";
+}
+
 }  // namespace
 
 bool is_admin_action(std::string_view action) {
@@ -134,7 +138,8 @@ void Permissions::require_gateway_action(std::string_view action) const {
   const Rights wanted = right_for_any_queue(action);
   if (wanted == Rights::admin && !client_.may(wanted) &&
       std::ranges::count(queue_actions, action) != 0)
-    forbid("this needs a token with the queue or the admin right");
+    forbid(fmt::format("this needs a token with {}the queue or the admin right",
+                       only_sends(action) ? "the send, " : ""));
   require(wanted);
 }
 
@@ -149,10 +154,9 @@ void Permissions::require_queue(std::string_view action, std::string_view name,
     forbid(
         "this needs a token with the admin right: the queue right covers only the daemon's own "
         "account and region");
-  const bool only_sends = action.starts_with("SendMessage") || action == "GetQueueUrl";
-  if (!client_.may_use_queue(only_sends ? Rights::send : Rights::queue, name))
+  if (!client_.may_use_queue(only_sends(action) ? Rights::send : Rights::queue, name))
     forbid(fmt::format("this needs a token with the {} right for '{}'",
-                       only_sends ? "send or the queue" : "queue",
+                       only_sends(action) ? "send or the queue" : "queue",
                        printable_excerpt(name, queue_name_bytes_shown)));
 }
 

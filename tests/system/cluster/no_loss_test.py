@@ -11,6 +11,7 @@ import unittest
 
 from harness.full_run import FULL
 from harness.paths import BIN
+from harness.process import Process
 from support.defaults_case import DefaultsCase
 from support.waiting import DEADLINE_S
 from support.web_case import Events, group_path
@@ -144,6 +145,16 @@ class Subscribers(NoLossCase):
         self.assertEqual(watcher.out.read_text(), "app.two\tnext\n")
         self.assertEqual(a.cli("join", "log", "--until-end"), "app.one\tkept\napp.two\tnext\n")
 
+    def test_a_receiver_that_keeps_its_own_file_in_place_of_a_sent_one_fails(self):
+        a = self.daemon("a")
+        (self.folder / "into").mkdir()
+        own = self.file("into/conf", "the host's")
+        receiver = self.spawn(a.client("file", "receive", "app", "--into", own.parent, "--count=1"))
+        a.cli("file", "send", "app", self.file("conf", "sent"), "--require", "1", status=1)
+        self.assert_ends(receiver, 1)
+        self.assertIn("not current", receiver.log.read_text())
+        self.assertEqual(own.read_text(), "the host's")
+
     def test_a_refused_request_can_be_read_by_its_page(self):
         a = self.daemon("a", *HTTP, *GATEWAY, "--http-origin", ORIGIN,
                         "--cors-origin", ORIGIN)
@@ -257,6 +268,23 @@ class Queues(NoLossCase):
         c.restart()
         self.wait(lambda: "jobs" in c.try_cli("queue", "ls").stdout)
         c.cli("queue", "create", "jobs", status=1)
+
+    def test_sending_lines_outlasts_a_restart_of_the_gateway_that_stores_the_queue(self):
+        a, b = self.daemon("a", *GATEWAY), self.daemon("b", *GATEWAY)
+        b.cli("queue", "create", "jobs")
+        log = self.folder / "sender.log"
+        sender = self.enterContext(Process(log, a.client("queue", "send", "jobs", "--lines",
+                                                         "--reconnect", DEADLINE_S),
+                                           stdin=subprocess.PIPE, bufsize=0))
+        sender.process.stdin.write(b"before\n")
+        self.wait(lambda: self.depth(a, "jobs") == 1)
+        b.stop()
+        sender.process.stdin.write(b"during\n")
+        sender.process.stdin.close()
+        sender.wait_for_log("line 2 again")
+        b.restart()
+        self.assertEqual(sender.process.wait(DEADLINE_S), 0, sender.output())
+        self.assertEqual(self.depth(a, "jobs"), 2)
 
     def test_receive_deletes_only_what_has_left_the_pipe(self):
         a = self.daemon("a", *GATEWAY, "--queue", "q")

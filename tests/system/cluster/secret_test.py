@@ -2,13 +2,14 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import stat
 import time
 import unittest
 
-from harness.paths import BIN, temporary_folder
+from harness.paths import BIN, SOURCE, temporary_folder
 from harness.process import Process
 from support.cluster_case import joins
 from support.daemon import run
@@ -63,11 +64,31 @@ class Files(SecretCase):
             self.assertEqual(stat.S_IMODE(path.stat().st_mode), mode)
         self.ring("ab", "--secret-file", self.folder / f"{0o022}.secret")
 
+    def test_an_appended_secret_gets_its_own_line(self):
+        path = self.file("appended", new_secret())
+        run("sh", "-c", '"$0" secret >> "$1"', BIN / "canopy", path, check=True)
+        self.assertEqual([len(secret) for secret in path.read_text().split()], [43, 43])
+
+    def test_the_manuals_rotation_works_on_files_from_any_editor(self):
+        section = (SOURCE / "docs/maintenance.md").read_text().split("## Changing the secret")[1]
+        commands = section.split("```")[1].splitlines()[1:]
+        (self.folder / "etc").mkdir()
+        old = new_secret()
+        for content in old, f"# production\n{old}\n", f"\n{old}\n\n", f"\ufeff{old}\r\n":
+            path, steps = self.file("etc/cluster.secret", content), []
+            for command in commands:
+                run("sh", "-c", f'PATH="$0:$PATH"; {command}', BIN, cwd=self.folder, check=True)
+                steps.append(re.findall(r"[\w-]{43,}", path.read_text()))
+            new = steps[-1][0]
+            self.assertNotEqual(new, old)
+            self.assertEqual(steps, [[old, new], [new, old], [new]], content)
+
     def test_unusable_files_are_refused_without_showing_a_secret(self):
         good = new_secret()
         cases = [("", "no secret"), ("\n \r\n# comment\n", "no secret"), ("hunter2\n", "32"),
                  (good[:31], "32"), ("ab" * 32, "different characters"),
                  (f"{good}\nshort\n", "line 2"), (f"{good} {good}", "one word"),
+                 (f'"{good}"', "quotes"), (f"'{good}'\n", "quotes"), (f"SECRET={good}", "NAME="),
                  (f"{good}é", "ASCII"), (good.encode("utf-16"), "UTF"),
                  ("".join(f"{good}{number}\n" for number in range(9)), "more than 8"),
                  (f"{good}\n" + "#\n" * 9000, "16384 bytes")]

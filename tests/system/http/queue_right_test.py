@@ -101,7 +101,7 @@ class QueueRight(RemoteCase):
 
     def test_other_rights_allow_what_they_did(self):
         for token in "groups", "others":
-            self.refused(self.url, "queue send jobs x", "the queue or the admin", TOKEN[token])
+            self.refused(self.url, "queue send jobs x", "the send, the queue or", TOKEN[token])
         self.ok(self.url, "queue stats secret", TOKEN["inspecting"])
         self.refused(self.url, "queue peek secret", NEEDS, TOKEN["inspecting"])
 

@@ -110,17 +110,21 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             await client.ok("commit", group="g", consumer="c", position=f"{epoch}-{position}")
 
     async def test_a_client_resumes_exactly_after_any_message_of_a_batch(self):
-        peer = self.start("resuming")
-        reader = await self.connect(peer)
-        await reader.ok("subscribe", group="run")
+        peer = self.start("resuming", *GATEWAY)
         sent = [str(number) for number in range(200)]
-        peer.ok("/v1/groups/run/batch", {"messages": [{"payload": text} for text in sent]})
-        events = [await reader.next() for _ in sent]
-        for stop in 0, 1, 127, 128, 198:
-            again = await self.connect(peer)
-            await again.ok("subscribe", group="run", after=events[stop]["after"])
-            self.assertEqual([(await again.next())["payload"] for _ in sent[stop + 1:]],
-                             sent[stop + 1:])
+        for mode in "best-effort", "ordered", "durable":
+            peer.cli("create", mode, "--mode", mode)
+            reader = await self.connect(peer)
+            await reader.ok("subscribe", group=mode)
+            peer.publish(mode, sent[0])
+            peer.ok(f"/v1/groups/{mode}/batch",
+                    {"messages": [{"payload": text} for text in sent[1:]]})
+            events = [await reader.next() for _ in sent]
+            for stop in 0, 1, 127, 128, 198:
+                again = await self.connect(peer)
+                await again.ok("subscribe", group=mode, after=events[stop]["after"])
+                self.assertEqual([(await again.next())["payload"] for _ in sent[stop + 1:]],
+                                 sent[stop + 1:], mode)
 
     async def test_replays_leave_room_for_a_live_subscription(self):
         peer = self.start("replaying", *GATEWAY)

@@ -78,7 +78,7 @@ void GlobalOptions::declare(cli::Command program) {
   program.flag("--json", json, "Print JSON, one object per line");
   program
       .option("--timeout", timeout_,
-              "Timeout in seconds, or as 500ms or 2min (default 30; none for join)")
+              "Timeout in seconds, or as 500ms or 2min (default 30; none for waiting commands)")
       .time_in(std::chrono::seconds(1))
       .check(seconds)
       .value_name("DURATION");

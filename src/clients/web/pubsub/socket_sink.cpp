@@ -43,12 +43,13 @@ void SocketSink::on_messages(const Message& run, std::uint32_t count,
                              const StreamPosition& position) {
   context_.counts.delivered += count;
   const auto encoded = context_.encoder.encode(run, count, binary_);
+  const bool has_after = moves_after(position, run.epoch);
   if (count > 1)
-    return connection_->write(has_mark() ? frames_with_cursor(*encoded, position)
-                                         : frames_of(*encoded));
+    return connection_->write(has_after ? frames_with_cursor(*encoded, position)
+                                        : frames_of(*encoded));
   // A single message may be large, so it is shared whatever the subscription's name.
   for (const Payload& fields : encoded->messages) {
-    const std::string after = has_mark() ? R"("after":")" + after_text(position) + R"(",)" : "";
+    const std::string after = has_after ? R"("after":")" + after_text(position) + R"(",)" : "";
     connection_->write(frame_header(opcode(), opening_.size() + after.size() + fields.size()));
     connection_->write(opening_ + after);
     connection_->write(fields);
@@ -104,7 +105,7 @@ Payload SocketSink::frames_of(const EncodedRun& run) const {
 void SocketSink::on_notice(const Event& event, const StreamPosition& position) {
   json::object notice = notice_json(event, position);
   notice["subscription"] = id_;
-  if (has_mark()) notice["after"] = after_text(position);
+  if (moves_after(position, position.epoch)) notice["after"] = after_text(position);
   write_json_frame(*connection_, notice);
 }
 

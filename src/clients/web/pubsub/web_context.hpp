@@ -39,6 +39,7 @@ class ConnectionSink : public Sink {
   }
   // Call it before subscribing.
   void continue_from(const JoinOptions& options) {
+    has_cursor_ = options.cursor.has_value();
     if (options.cursor) cursor_ = wire::Cursor::decode(*options.cursor).value_or(wire::Cursor());
   }
   void on_mark(const wire::CursorMark& mark) override { mark_ = mark; }
@@ -46,6 +47,10 @@ class ConnectionSink : public Sink {
  protected:
   // Whether the client has asked for a cursor, and the present event moves it.
   bool has_mark() const noexcept { return static_cast<bool>(mark_); }
+  // Whether the present event moves `after`. In a group with an order, only its position does that.
+  bool moves_after(const StreamPosition& position, std::uint64_t epoch_of_event) const noexcept {
+    return has_mark() || (has_cursor_ && position.epoch != 0 && epoch_of_event != 0);
+  }
   // The value of `after` that continues behind the present event, or behind the message of its run
   // that has `later` others after it. Call it or run_cursor() for each event that has a mark.
   std::string after_text(StreamPosition position, std::uint32_t later = 0) {
@@ -56,8 +61,9 @@ class ConnectionSink : public Sink {
 
   // What follows the position in `after` for all messages of the present run, if each appends its
   // index in the run: ".CURSOR.STREAM.". The cursor is that of the first message. Empty if the
-  // subscriber cannot resume.
+  // run has no mark, or the subscriber cannot resume.
   std::string run_cursor(std::uint32_t count) {
+    if (!has_mark()) return {};
     cursor_.note(mark_.before(count - 1));
     const std::string first = cursor_.encode(cursor_streams_max);
     cursor_.note(mark_);
@@ -72,6 +78,7 @@ class ConnectionSink : public Sink {
   // Every event repeats the cursor, at about 16 characters for each stream.
   static constexpr std::size_t cursor_streams_max = 128;
 
+  bool has_cursor_ = false;
   wire::Cursor cursor_;
   wire::CursorMark mark_;
 };

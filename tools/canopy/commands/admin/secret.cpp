@@ -11,15 +11,17 @@
 namespace canopy::tools {
 namespace {
 
-// The shell creates the file with the user's umask, which usually lets every user read it.
-void hide_output_from_other_users() {
+void prepare_output_file() {
   struct stat output {};
-  if (::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode))
-    ::fchmod(STDOUT_FILENO, output.st_mode & (S_IRWXU | S_IRWXG));
+  if (::fstat(STDOUT_FILENO, &output) != 0 || !S_ISREG(output.st_mode)) return;
+  // The shell creates the file with the user's umask, which usually lets every user read it.
+  ::fchmod(STDOUT_FILENO, output.st_mode & (S_IRWXU | S_IRWXG));
+  // If its last line has no end, an appended secret would become part of it.
+  if (output.st_size != 0) print_line("");
 }
 
 int run_secret(bool as_json) {
-  hide_output_from_other_users();
+  prepare_output_file();
   if (as_json)
     print_json(boost::json::object{{"secret", make_token()}});
   else

@@ -151,8 +151,10 @@ class SendingLines {
   // Runs for the length of one connection.
   void serve() {
     try {
-      if (std::exchange(outage_, std::nullopt)) resume();
-      wait();
+      do {
+        if (std::exchange(outage_, std::nullopt)) resume();
+        wait();
+      } while (pause_for_storage());
     } catch (const Failure& failure) {
       if (!is_outage(failure)) throw;
       outage_ = failure;
@@ -160,10 +162,23 @@ class SendingLines {
     if (outage_ && !failure_) throw Failure(*outage_);
   }
 
+  // The gateway that stores the queue gets as long to restart as the command's own daemon.
+  bool pause_for_storage() {
+    if (failure_ || !outage_ || is_outage(*outage_)) return false;
+    Client& client = queues_.context().client;
+    if (!storage_awaited_until_) storage_awaited_until_ = client.window_end();
+    if (Client::Clock::now() >= *storage_awaited_until_) {
+      fail(*outage_);
+      return false;
+    }
+    client.pause();
+    return true;
+  }
+
   void resume() {
     window_.clear();
+    if (answers_lost_ != unconfirmed_) warn_of_duplicates(unconfirmed_);
     answers_lost_ = unconfirmed_;
-    warn_of_duplicates(answers_lost_);
     for (const auto& [first, batch] : batches_) start(first);
     go_on();
   }
@@ -239,11 +254,10 @@ class SendingLines {
 
   void answered(std::uint64_t first, const QueueReply& reply) {
     ++answers_;
-    const bool outage = reply.failure && is_outage(*reply.failure);
+    const bool outage = reply.failure && (is_outage(*reply.failure) ||
+                                          reply.failure->queue_code() == "ServiceUnavailable");
     // After a server error or a shutdown the batch may have been stored all the same.
-    const bool in_doubt =
-        outage ? !reply.not_started
-               : reply.failure && reply.failure->queue_code() == "ServiceUnavailable";
+    const bool in_doubt = outage && !reply.not_started;
     if (!in_doubt) {
       LineSet settled = batches_.at(first).lines;
       if (reply.failure) settled -= answers_lost_;
@@ -255,6 +269,7 @@ class SendingLines {
       return;
     }
     batches_.erase(first);
+    storage_awaited_until_.reset();
     // Only a line that is too long by itself makes its batch too long.
     if (reply.failure && reply.failure->queue_code() == "BatchRequestTooLong" &&
         limit_.bytes <= batch_bytes_max)
@@ -345,7 +360,8 @@ class SendingLines {
   std::uint64_t lines_read_ = 0;
   std::uint64_t empty_ = 0;
   std::map<std::uint64_t, Batch> batches_;  // by first line; kept until they are answered
-  std::optional<Failure> outage_;           // nothing is sent until the daemon is back
+  std::optional<Failure> outage_;           // nothing is sent until it is over
+  Client::Deadline storage_awaited_until_;
   LineSet answers_lost_;                    // lines that were in flight at the last outage
   LineSet entry_lines_;
   LineSet unsent_;       // lines that are refused or still wait for a batch

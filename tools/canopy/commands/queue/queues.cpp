@@ -354,6 +354,7 @@ const Registration queue_stats_entry("queue", 90, "stats", declare_queue_stats,
 void declare_queue_rm(Command& command) {
   auto& given = runs_on_queue(command, run_queue_rm);
   command.also_called("remove");
+  command.footer("The queue's bridges are removed with it.");
   add_queue(command, given.queue);
   add_yes(command, given.sure);
 }
