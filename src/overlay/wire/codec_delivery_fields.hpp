@@ -127,7 +127,8 @@ FIELDS_OF(RecoveryData) {
 FIELDS_OF(EpochStart) {
   SCALARS(group, epoch);
   OPTIONAL(previous);
-  SCALARS(exact);
+  SCALARS(exact, abandoned);
+  OPTIONAL(abandoned_after);
 }
 
 FIELDS_OF(LostUpTo) {

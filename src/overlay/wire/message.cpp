@@ -170,7 +170,7 @@ std::size_t content_size(const TreeReply& m) noexcept {
 std::size_t content_size(const Relocation& m) noexcept {
   return 2 * number_bytes + m.candidates.size() * (peer_bytes + number_bytes);
 }
-std::size_t content_size(const EpochStart&) noexcept { return id_bytes + 4 * number_bytes; }
+std::size_t content_size(const EpochStart&) noexcept { return id_bytes + 7 * number_bytes; }
 std::size_t content_size(const LostUpTo&) noexcept { return id_bytes + 2 * number_bytes; }
 std::size_t content_size(const LatestPosition&) noexcept { return id_bytes + 2 * number_bytes; }
 std::size_t content_size(const RefillRequest&) noexcept { return id_bytes + 4 * number_bytes; }

@@ -150,6 +150,10 @@ struct EpochStart {
   std::uint64_t epoch = 0;
   Position previous = {};
   bool exact = false;
+  // A root that was cut off has published this many messages after this position of its former
+  // epoch. They are never sent again, so whoever left that epoch earlier has lost them.
+  Position abandoned_after = {};
+  std::uint64_t abandoned = 0;
 };
 
 // Nobody has any more what lies between the receiver's position and this one,

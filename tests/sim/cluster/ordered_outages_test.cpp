@@ -193,6 +193,23 @@ TEST_F(OrderedOutage, RootThatIsCutOffLosesOnlyTheSecondsUntilItNotices) {
   }
 }
 
+TEST_F(OrderedOutage, RootThatWasCutOffSaysHowManyOfItsMessagesAreLost) {
+  const auto counted = [](const VirtualSubscriber& reader) {
+    std::uint64_t sum = 0;
+    for (const LossRecord& loss : reader.record().losses) sum += loss.count;
+    return sum;
+  };
+  for_each_cut({root}, {root, 6}, {root, successor, 4}, [&] {
+    for (const VirtualSubscriber* reader : readers) EXPECT_EQ(counted(*reader), missing(*reader));
+  });
+  EXPECT_GT(missing(*readers.back()), 0U);
+  // A root that has company may not notice a short cut at all, and then knows no count.
+  for_each_cut({root, 3, 7}, {root, 6}, {root, 3, 4}, [&] {
+    for (const VirtualSubscriber* reader : readers) EXPECT_LE(counted(*reader), missing(*reader));
+  });
+  EXPECT_GT(counted(*readers.back()), 0U);
+}
+
 TEST_F(OrderedOutage, LookingAtAGroupInAMinorityChangesNothing) {
   start_ring();
   start_clients({6}, {4, 7});

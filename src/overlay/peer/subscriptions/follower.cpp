@@ -97,6 +97,7 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
              position_ < end ? history->next_after(position_) : nullptr) {
     if (!subscription_->has_room()) return;
     report_unissued(*item);
+    report_abandoned(*item);
     if (const auto missed = scribe::missed_by(*item, position_)) report(to_gap(*missed));
     const auto* multicast = get_if<wire::Multicast>(item);
     const wire::Position position = scribe::position_of(*item);
@@ -167,10 +168,21 @@ void Follower::report_unissued(const scribe::OrderItem& next) {
   subscription_->push(Lost{0, true, LossCause::not_subscribed}, {start->epoch, 0});
 }
 
+// The gap without an end, with which this subscriber left a cut-off root's epoch, was a real loss.
+void Follower::report_abandoned(const scribe::OrderItem& next) {
+  const auto* start = get_if<wire::EpochStart>(&next);
+  if (!start) return;
+  const wire::Position left_at = std::exchange(left_epoch_at_, position_);
+  if (start->abandoned != 0 && left_at.epoch == start->abandoned_after.epoch &&
+      left_at <= start->abandoned_after)
+    subscription_->push(Lost{start->abandoned, true, LossCause::root_change});
+}
+
 void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
                         const Translate& translate) {
   if (stage_ != Stage::replaying || !scribe::follows(item, position_)) return;
   report_unissued(item);
+  report_abandoned(item);
   if (const auto missed = scribe::missed_by(item, position_)) {
     const bool expired = holds_alternative<wire::LostUpTo>(item);
     report(to_gap(*missed, expired ? LossCause::not_subscribed : LossCause::root_change));

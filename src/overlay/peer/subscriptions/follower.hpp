@@ -162,12 +162,14 @@ class Follower {
   void tell_rest();
   void report(const Gap& gap);
   void report_unissued(const scribe::OrderItem& next);
+  void report_abandoned(const scribe::OrderItem& next);
   void hold(Message message, std::uint32_t count, const wire::CursorMark& mark);
   bool offer(const wire::Multicast& multicast, const Translate& translate);
   void release(const std::optional<Message>& last = {}, bool none = false);
 
   std::shared_ptr<State> subscription_;
-  wire::Position position_;  // of an ordered group: up to here it was told everything
+  wire::Position position_;       // of an ordered group: up to here it was told everything
+  wire::Position left_epoch_at_;  // its last position before the start of the present epoch
   Stage stage_ = Stage::live;
   bool wants_last_ = false;     // if the resumption ends in a loss; see claim_last()
   bool ends_in_loss_ = false;   // no message has followed the latest report

@@ -58,7 +58,9 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
   ++core_.counters.epochs_begun;
   if (!stream.started()) start(group, id, continues ? closed : wire::Position{epoch, 0});
   if (stream.position().epoch < epoch) {
-    const wire::EpochStart first{id, epoch, continues ? closed : stream.position(), exact};
+    wire::EpochStart first{id, epoch, continues ? closed : stream.position(), exact};
+    first.abandoned_after = std::exchange(order.abandoned_after, {});
+    first.abandoned = std::exchange(order.abandoned, 0);
     offer_own(stream, first, core_.now(), steps);
   }
   advance(group, steps, {});

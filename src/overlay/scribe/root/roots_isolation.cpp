@@ -195,6 +195,10 @@ void Roots::succeed_replacement(const Id& id, RootRecord& record, const wire::Gr
   // This node's member has those messages ahead of the replacement's, so nobody may get them later.
   const bool diverged = order.diverged;
   const wire::Position recovered = diverged ? wire::Position{} : theirs.recovered;
+  if (diverged && theirs.recovered.epoch == own_end.epoch) {
+    order.abandoned_after = theirs.recovered;
+    order.abandoned = publishes_.kept_beyond(id, theirs.recovered);
+  }
   record.state.recovered = recovered;
   if (is_beyond(own_end, recovered)) order.latest_shared = std::make_unique<PublisherMarks>();
   serve(id, record, may_have_more ? Start::merge : Start::takeover, ReignEnd::of(theirs));

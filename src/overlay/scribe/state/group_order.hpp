@@ -58,10 +58,12 @@ struct GroupOrder {
   bool frozen = false;               // on its way to another root: no place is given any more
   WaitingPublishes waiting;
   EpochScope scope = EpochScope::shared;
-  MonoTime delivered_own_at{};  // when it last numbered a local message for a local member
-  bool diverged = false;        // it did that during its latest isolation
-  bool abdicated = false;       // it has found its replacement, and waits for the handover
-  bool was_replaced = false;    // its epoch follows that handover
+  MonoTime delivered_own_at{};     // when it last numbered a local message for a local member
+  bool diverged = false;           // it did that during its latest isolation
+  wire::Position abandoned_after;  // these two are for the start of its next epoch
+  std::uint64_t abandoned = 0;
+  bool abdicated = false;     // it has found its replacement, and waits for the handover
+  bool was_replaced = false;  // its epoch follows that handover
   // Replaces `latest` at a root that was replaced for a while. The rest of the tree may lack what
   // it had numbered before, so it must accept those messages again.
   std::unique_ptr<PublisherMarks> latest_shared;

@@ -362,7 +362,7 @@ class SendingLines {
   std::map<std::uint64_t, Batch> batches_;  // by first line; kept until they are answered
   std::optional<Failure> outage_;           // nothing is sent until it is over
   Client::Deadline storage_awaited_until_;
-  LineSet answers_lost_;                    // lines that were in flight at the last outage
+  LineSet answers_lost_;  // lines that were in flight at the last outage
   LineSet entry_lines_;
   LineSet unsent_;       // lines that are refused or still wait for a batch
   LineSet unconfirmed_;  // lines whose outcome is unknown
