@@ -126,6 +126,18 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
                 self.assertEqual([(await again.next())["payload"] for _ in sent[stop + 1:]],
                                  sent[stop + 1:], mode)
 
+    async def test_subscribers_of_one_batch_keep_their_own_cursors(self):
+        peer = self.start("cursors")
+        early, late = await self.connect(peer), await self.connect(peer)
+        await early.ok("subscribe", group="run")
+        time.sleep(0.01)  # a cursor has its subscription's start in milliseconds
+        await late.ok("subscribe", group="run")
+        peer.ok("/v1/groups/run/batch", {"messages": [{"payload": text} for text in "abc"]})
+        for payload in "abc":
+            events = [await reader.next() for reader in (early, late)]
+            self.assertEqual([event["payload"] for event in events], [payload] * 2)
+            self.assertNotEqual(events[0]["after"], events[1]["after"])
+
     async def test_replays_leave_room_for_a_live_subscription(self):
         peer = self.start("replaying", *GATEWAY)
         peer.cli("create", "log", "--mode", "durable")

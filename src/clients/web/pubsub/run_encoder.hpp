@@ -15,12 +15,20 @@
 
 namespace canopy::clients::web {
 
+// A run as WebSocket frames.
+struct RunFrames {
+  std::string bytes;
+  std::vector<std::size_t> cursor_offsets;  // one for each frame
+};
+// The subscription's name, its position after the run, and the size of its cursor.
+using FrameForm = std::tuple<std::string, std::string, std::size_t>;
+
 struct EncodedRun {
   // The result of append_message_fields() for each message. In the binary form, a line feed and
   // the raw payload follow it.
   std::vector<Payload> messages;
-  // The run's WebSocket frames by subscription name, while some connection still has to send them.
-  mutable std::map<std::string, std::weak_ptr<const std::string>> frames;
+  // These last while some connection still has to send them.
+  mutable std::map<FrameForm, std::weak_ptr<const RunFrames>> frames;
 };
 
 class RunEncoder {

@@ -26,8 +26,11 @@ class SocketSink final : public ConnectionSink {
   void on_recall() override;
 
   Opcode opcode() const noexcept { return binary_ ? Opcode::binary : Opcode::text; }
-  Payload frames_of(const EncodedRun& run) const;
-  Payload frames_with_cursor(const EncodedRun& run, const StreamPosition& last);
+  // `last` is the position of the run's last message, if the messages are to have `after`.
+  Payload frames_of(const EncodedRun& run, const std::optional<StreamPosition>& last);
+  std::shared_ptr<const RunFrames> make_frames(const EncodedRun& run,
+                                               const std::optional<StreamPosition>& last,
+                                               const std::string& cursor) const;
 
   const std::string id_;
   const bool binary_;
