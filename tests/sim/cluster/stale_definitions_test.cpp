@@ -1,4 +1,5 @@
 // Peers that have missed a change of a group's definition.
+#include "overlay/peer/peer.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -62,6 +63,25 @@ TEST_F(StaleDefinition, AMinorityCannotDeleteAGroupThatTheMajorityHasCreated) {
   cluster->run_for(1s);
   EXPECT_TRUE(sent().front().acknowledged());
   EXPECT_NE(sent().front().stored_at, 0U);
+}
+
+TEST_F(StaleDefinition, ARootRefusesADeletionAtTheMomentWhenItLosesItsMajority) {
+  ASSERT_FALSE(cluster->create(first_root, "g", {}));
+  ASSERT_FALSE(cluster->forbid_publishing(first_root, "g"));
+  cluster->cut({first_root}, 20s);
+  peer::Peer& root = cluster->peer(first_root);
+  // As with every message of a restricted group, the root counts its neighbours and keeps the
+  // count.
+  for (const MonoTime end = cluster->now() + 10s; root.pastry().lasting_leaves().size() > 2;) {
+    ASSERT_LT(cluster->now(), end);
+    root.context().is_closed(PeerCluster::full_name("g"));
+    cluster->run_for(1ms);
+  }
+  EXPECT_EQ(cluster->remove(first_root, "g"), errc::unavailable);
+  cluster->run_for(40s);
+  cluster->send(distant, {"g"});
+  cluster->run_for(1s);
+  EXPECT_EQ(sent().front().error, errc::denied);
 }
 
 }  // namespace
