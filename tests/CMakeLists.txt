@@ -19,6 +19,7 @@ target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR
 target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
 target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
 
+include(first_tier.cmake)
 add_subdirectory(sim)
 
 # What `scripts/test PATH` builds for the Python tests of each folder. A subfolder adds to its

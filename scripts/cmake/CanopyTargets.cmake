@@ -151,7 +151,8 @@ set(CANOPY_ONLINE_TESTS debian_build_test debian_service_test package_upgrade_te
 # Takes FOLDERS of tests/: by default those that mirror the library of this name, or else <folder>.
 # *.cpp -> program <folder>_test, each of its cases a test of ctest. PROGRAMS: what they start.
 # *_test.py -> one test each, named by its path, which finds the programs in CANOPY_BIN_DIR.
-# With CHECKS, these run with the style checks of .ci/run, and not in scripts/test.
+# With CHECKS, these run with the style checks of .ci/run, and not in scripts/test. Those with real
+# clocks need `ctest -C All` or `-C Checks`, unless tests/first_tier.cmake lists them.
 function(canopy_tests folder)
   cmake_parse_arguments(arg "CHECKS" "" "FOLDERS;DEPENDS;LIBS;PROGRAMS" ${ARGN})
   if(CANOPY_TEST_FOLDERS AND NOT folder IN_LIST CANOPY_TEST_FOLDERS)
@@ -167,10 +168,8 @@ function(canopy_tests folder)
     set(CANOPY_CASE_TIMEOUT 1800)
     set(CANOPY_SCRIPT_TIMEOUT 1800)
   endif()
-  set(configurations "")
   if(arg_CHECKS)
     set(label check)
-    set(configurations CONFIGURATIONS Checks)
   endif()
   get_property(folders GLOBAL PROPERTY CANOPY_FOLDERS_${folder})
   if(arg_FOLDERS)
@@ -197,8 +196,7 @@ function(canopy_tests folder)
       add_dependencies(${folder}_test ${programs})
     endif()
     canopy_register_test_files(${folder} FILES ${sources} TARGETS ${folder}_test)
-    # CMake has TEST_LAUNCHER only from 3.29.
-    set_property(TARGET ${folder}_test APPEND PROPERTY CROSSCOMPILING_EMULATOR ${launcher})
+    set_property(TARGET ${folder}_test APPEND PROPERTY TEST_LAUNCHER ${launcher})
     gtest_discover_tests(${folder}_test
       TEST_PREFIX "${folder}."
       DISCOVERY_MODE PRE_TEST
@@ -218,6 +216,13 @@ function(canopy_tests folder)
     set(command ${Python3_EXECUTABLE} ${script})
     if(NOT stem IN_LIST CANOPY_ONLINE_TESTS)
       list(PREPEND command ${launcher})
+    endif()
+    cmake_path(RELATIVE_PATH script BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests OUTPUT_VARIABLE file)
+    set(configurations "")
+    if(arg_CHECKS)
+      set(configurations CONFIGURATIONS Checks)
+    elseif(folder IN_LIST CANOPY_REALTIME_FOLDERS AND NOT file IN_LIST CANOPY_FIRST_TIER)
+      set(configurations CONFIGURATIONS All Checks)
     endif()
     add_test(NAME ${prefix}.${stem} ${configurations} COMMAND ${command})
     set(environment

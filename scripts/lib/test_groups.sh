@@ -32,8 +32,8 @@ run_test_groups() {
     local build=$1 cores realtime_jobs in_turn=${CANOPY_TEST_FULL:-}
     shift
     cores=$(nproc)
-    realtime_jobs=$((cores + 6))
-    [[ $in_turn != 1 ]] || realtime_jobs=$((cores + 2))
+    # More would starve the daemons, whose timers assume that they get a core promptly.
+    realtime_jobs=$((cores + 2))
     if grep -qs '^CANOPY_SANITIZE:STRING=.' "$build/CMakeCache.txt"; then
         realtime_jobs=$cores
         in_turn=1

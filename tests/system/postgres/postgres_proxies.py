@@ -108,7 +108,7 @@ def pgbouncer(port, mode):
     """Yields its port."""
     program = next((path for path in PGBOUNCERS if pathlib.Path(path).exists()), None)
     if program is None:
-        raise unittest.SkipTest("PgBouncer is not installed: run scripts/setup")
+        raise unittest.SkipTest("PgBouncer is not installed: run scripts/setup --all")
     folder, own_port = server_directory(), unused_port()
     copy = shutil.copy(program, folder)  # the server's account may not reach the build tree
     (folder / "users").write_text(f'"{ROLE}" ""\n')

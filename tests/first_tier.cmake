@@ -1,0 +1,86 @@
+# The Python tests of real programs that a plain `scripts/test` runs: the protocols, the manual's
+# examples, and one test of each feature and promise. The others need `scripts/test --all`, which
+# .ci/run calls. These may use only what `scripts/setup` installs without --all.
+set(CANOPY_FIRST_TIER
+  compat/stored_data_test.py
+  embedding/batch_test.py
+  embedding/c_library_test.py
+  embedding/calls_test.py
+  embedding/client_test.py
+  embedding/examples_test.py
+  embedding/resuming_clients_test.py
+  embedding/safe_defaults_test.py
+  embedding/workers_test.py
+  gateway/clients_test.py
+  gateway/http_test.py
+  system/cluster/bootstrap_test.py
+  system/cluster/confirmed_changes_test.py
+  system/cluster/cut_short_test.py
+  system/cluster/minority_test.py
+  system/cluster/no_loss_test.py
+  system/cluster/peer_tls_test.py
+  system/cluster/protocol_version_test.py
+  system/cluster/secret_test.py
+  system/cluster/user_input_test.py
+  system/cluster/without_data_test.py
+  system/console/console_api_test.py
+  system/console/data_paths_test.py
+  system/console/top_test.py
+  system/durable/consumer_test.py
+  system/durable/durable_test.py
+  system/durable/log_subjects_test.py
+  system/durable/restricted_subjects_test.py
+  system/files/canopy_file_replace_test.py
+  system/files/canopy_file_test.py
+  system/groups/canopy_members_test.py
+  system/groups/canopy_pattern_test.py
+  system/groups/canopy_protocol_test.py
+  system/groups/canopy_queue_group_test.py
+  system/groups/canopy_request_test.py
+  system/groups/canopy_restart_test.py
+  system/groups/canopy_scripting_test.py
+  system/groups/canopy_status_test.py
+  system/groups/canopy_test.py
+  system/groups/canopy_tree_test.py
+  system/groups/canopy_usage_test.py
+  system/groups/create_conflict_test.py
+  system/groups/rolling_restart_test.py
+  system/http/exposed_listeners_test.py
+  system/http/http_access_test.py
+  system/http/http_api_test.py
+  system/http/http_durable_test.py
+  system/http/input_test.py
+  system/http/options_test.py
+  system/http/remote_cli_test.py
+  system/http/resume_test.py
+  system/http/rights_test.py
+  system/http/verbs_test.py
+  system/http/websocket_test.py
+  system/nats/access_test.py
+  system/nats/behaviour_test.py
+  system/nats/failover_test.py
+  system/packaging/local_ring_test.py
+  system/packaging/manual_test.py
+  system/packaging/readme_cluster_test.py
+  system/packaging/walk_through_test.py
+  system/postgres/postgres_test.py
+  system/queues/bridge_test.py
+  system/queues/canopy_backup_test.py
+  system/queues/canopy_queue_test.py
+  system/queues/canopy_queue_work_test.py
+  system/queues/crash_test.py
+  system/queues/gateway_access_test.py
+  system/queues/gateway_answers_test.py
+  system/queues/gateway_clients_test.py
+  system/queues/gateway_defaults_test.py
+  system/queues/gateway_errors_test.py
+  system/queues/gateway_test.py
+  system/topics/topic_api_test.py
+  system/topics/topic_delivery_test.py
+  system/topics/topic_http_test.py)
+
+foreach(file IN LISTS CANOPY_FIRST_TIER)
+  if(NOT EXISTS ${CMAKE_CURRENT_LIST_DIR}/${file})
+    message(FATAL_ERROR "There is no Python test tests/${file}.")
+  endif()
+endforeach()
