@@ -1,6 +1,7 @@
 // Peers that have missed a change of a group's definition.
 #include "overlay/peer/peer.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
+#include "sim/cluster/peer_process.hpp"
 
 namespace canopy::sim {
 namespace {
@@ -63,6 +64,27 @@ TEST_F(StaleDefinition, AMinorityCannotDeleteAGroupThatTheMajorityHasCreated) {
   cluster->run_for(1s);
   EXPECT_TRUE(sent().front().acknowledged());
   EXPECT_NE(sent().front().stored_at, 0U);
+}
+
+TEST_F(StaleDefinition, LaterChangesOfAnotherPeerLeaveNoChangeUnconfirmed) {
+  const NodeIndex far = add({.place = {500, 0}});
+  cluster->peer(far).admin().create({"g", {}}, {.access = {.manage = {.everybody = true}}},
+                                    promise_to<CreateResult>([](auto, const auto&) {}));
+  cluster->run_for(3s);
+  // From the far peer's change on, the root makes further ones, faster than any census.
+  node::GroupAdmin& admin = cluster->peer(first_root).admin();
+  int later_changes = 0;
+  const auto count = [&](auto error, const auto&) { later_changes += error ? 0 : 1; };
+  const auto repeat = [&](auto, const GroupDefinition& found) {
+    if (!found.access || found.access->publish.everybody) return;
+    admin.set_access({"g", {}}, found.access_version, *found.access, {},
+                     promise_to<GroupDefinition>(count));
+  };
+  for (Duration delay{}; delay < 3s; delay += 70ms)
+    cluster->after(delay, [&] { admin.access({"g", {}}, promise_to<GroupDefinition>(repeat)); });
+  EXPECT_FALSE(cluster->forbid_publishing(far, "g"));
+  cluster->run_for(10s);
+  EXPECT_GT(later_changes, 10);
 }
 
 TEST_F(StaleDefinition, ARootRefusesADeletionAtTheMomentWhenItLosesItsMajority) {

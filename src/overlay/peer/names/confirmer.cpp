@@ -99,26 +99,29 @@ void Confirmer::confirm_next() {
   std::vector<Change> changes;
   for (; !waiting_.empty() && changes.size() < changes_per_census_max; waiting_.pop_front())
     changes.push_back(std::move(waiting_.front()));
-  send_records(changes, census_attempts - 1);
+  send_records(changes, census_attempts - 1, Records::maybe_behind);
 }
 
-void Confirmer::send_records(const std::vector<Change>& changes, unsigned attempts_left) {
+void Confirmer::send_records(const std::vector<Change>& changes, unsigned attempts_left,
+                             Records own) {
   interest::pb::Names sent;
   for (const Change& change : changes) records_.add_record(change.key, sent);
   durable::Call call;
   call.set_records(sent.SerializeAsString());
   sync_.ask_all(std::move(call), [=, this](const calls::Census& census) mutable {
-    // This peer may have missed the record that the root has written.
+    // This peer may have missed the record that the root has written. Once it has heard from all
+    // peers, any later record belongs to a concurrent change, whose own caller confirms it.
     bool was_outdated = false;
     for (const auto& [id, entry] : census.entries) {
       interest::pb::Names theirs;
       if (!durable::parse(entry.answer.names().other_records(), theirs)) continue;
       records_.take(theirs);
-      was_outdated |= interest::has_later_record(theirs, sent);
+      was_outdated |= own == Records::maybe_behind && interest::has_later_record(theirs, sent);
     }
     const Absentees absentees = absentees_of(census);
     if (attempts_left != 0 && (was_outdated || absentees.includes_silent))
-      return send_records(changes, attempts_left - 1);
+      return send_records(changes, attempts_left - 1,
+                          absentees.names.empty() ? Records::caught_up : own);
     const error_code error = error_of(census, absentees);
     const auto complete = [changes](error_code result) {
       for (const Change& change : changes) change.done(result);

@@ -38,8 +38,12 @@ class Confirmer {
     Done done;
   };
 
+  // Whether this peer is known to have the records that were written before the changes began to
+  // be confirmed.
+  enum class Records : std::uint8_t { maybe_behind, caught_up };
+
   void confirm_next();
-  void send_records(const std::vector<Change>& changes, unsigned attempts_left);
+  void send_records(const std::vector<Change>& changes, unsigned attempts_left, Records own);
 
   NameSync& sync_;
   interest::NameRecords& records_;
