@@ -115,7 +115,7 @@ void publish_confirmed(const std::shared_ptr<NodeState>& state, const char* name
   const PublishVerdict verdict = read_publish_options(options, chosen);
   checked_size(*state, chosen.headers, payload);
   // A message that has been sent stays in the window when the call is cancelled.
-  const auto start = [&](Node& node, auto done) {
+  const auto start = [&](Node& node, const auto& done) {
     const Payload copy(payload);
     auto leave = [&window = state->window, ticket = state->window.enter_at_once(), done](
                      boost::system::error_code error, PublishResult result) {

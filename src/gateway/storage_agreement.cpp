@@ -20,6 +20,7 @@ GroupName places_group() {
 
 template <class Step>
 auto StorageAgreement::locked(Step step) {
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): some steps take it over
   return [weak = weak_from_this(), step](boost::system::error_code error, auto result) {
     const auto self = weak.lock();
     if (!self) return;

@@ -18,6 +18,7 @@ void break_cycles(std::vector<TreeNode>& nodes, std::size_t stripe) {
     for (; at && !visited_from[*at]; at = sender_of(nodes[*at], stripe)) visited_from[*at] = start;
     if (!at || visited_from[*at] != start) continue;
     // Parents alone form no cycle, so this one includes a peer of the plan.
+    // NOLINTNEXTLINE(bugprone-optional-value-conversion): value() checks that
     while (nodes[*at].sources.empty()) at = nodes[*at].parent.value();
     nodes[*at].sources[stripe].reset();
   }

@@ -46,6 +46,7 @@ auto parsed(auto member, auto parse, std::string_view forms) {
   return [=](auto& target, const std::string& given) -> ValueVerdict {
     const auto value = parse(given);
     if (!value) return BadValue{std::string(forms)};
+    // NOLINTNEXTLINE(bugprone-optional-value-conversion): only some fields are optional
     field(target, member) = *value;
     return {};
   };

@@ -69,7 +69,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // Wraps a callback so that it is skipped once this feed or its connection has ended.
   template <class Function>
   auto while_open(Function function) {
-    return [weak = weak_from_this(), function](auto&&... arguments) {
+    return [weak = weak_from_this(), function = std::move(function)](auto&&... arguments) {
       if (const auto self = weak.lock(); self && !self->closed_ && self->sink_->is_open())
         function(std::forward<decltype(arguments)>(arguments)...);
     };

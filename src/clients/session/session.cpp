@@ -23,19 +23,20 @@ namespace {
 template <class Receipt, class Options, class Send>
 auto sending_each(Options options, std::vector<Content> messages, Session::OnEach<Receipt> done,
                   Session::Slot slot, Send send) {
-  return [options = std::move(options), messages = std::move(messages), slot, send,
-          done = std::make_shared<decltype(done)>(std::move(done))](error_code refusal) mutable {
-    if (refusal) return (*done)(Session::refused, refusal, {});
-    for (std::size_t index = 0; index < messages.size(); ++index) {
-      options.headers = std::move(messages[index].headers);
-      if constexpr (requires { options.id; }) options.id = std::move(messages[index].id);
-      const auto sent = [done, index](error_code error, const Receipt& receipt) {
-        (*done)(index, error, receipt);
+  return
+      [options = std::move(options), messages = std::move(messages), slot, send = std::move(send),
+       done = std::make_shared<decltype(done)>(std::move(done))](error_code refusal) mutable {
+        if (refusal) return (*done)(Session::refused, refusal, {});
+        for (std::size_t index = 0; index < messages.size(); ++index) {
+          options.headers = std::move(messages[index].headers);
+          if constexpr (requires { options.id; }) options.id = std::move(messages[index].id);
+          const auto sent = [done, index](error_code error, const Receipt& receipt) {
+            (*done)(index, error, receipt);
+          };
+          send(options, std::move(messages[index].payload),
+               boost::asio::bind_cancellation_slot(slot, sent));
+        }
       };
-      send(options, std::move(messages[index].payload),
-           boost::asio::bind_cancellation_slot(slot, sent));
-    }
-  };
 }
 
 }  // namespace

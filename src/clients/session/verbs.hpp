@@ -21,9 +21,10 @@ struct VerbCall {
   // A completion handler of the node that reports an error, or else `describe(results...)`.
   template <class Describe>
   auto answer(Describe describe) const {
-    return [report = done, describe](error_code error, const auto&... results) {
-      report(error ? failure(error) : Result{describe(results...)});
-    };
+    return
+        [report = done, describe = std::move(describe)](error_code error, const auto&... results) {
+          report(error ? failure(error) : Result{describe(results...)});
+        };
   }
   auto answer() const {
     return answer([] { return json::object(); });

@@ -84,6 +84,7 @@ void BlockIndex::build() {
     std::shared_ptr<const Manifest> loaded;
   };
   std::vector<Candidate> candidates;
+  candidates.reserve(request_.installed.size());
   for (const auto& version : request_.installed) candidates.push_back({version->offer(), version});
   for (const Offer& version : workspace_.kept.list())
     if (std::ranges::count(request_.installed, version.content_hash(), &Manifest::content_hash) ==

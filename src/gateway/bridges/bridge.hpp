@@ -206,6 +206,7 @@ void Bridges::ask(queue::Action action, Then then) {
           return place_.account;
       },
       action);
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): some handlers take it over
   auto done = [weak = weak_from_this(), then = std::move(then)](queue::Outcome outcome) mutable {
     const auto self = weak.lock();
     if (!self) return;
@@ -220,6 +221,7 @@ void Bridges::ask(queue::Action action, Then then) {
 template <class Use>
 auto Bridges::bound(const BridgePtr& bridge, Use use) {
   return [weak = weak_from_this(), weak_bridge = std::weak_ptr(bridge),
+          // NOLINTNEXTLINE(performance-unnecessary-value-param): some handlers take them over
           use = std::move(use)](auto... results) mutable {
     const auto self = weak.lock();
     const auto one = weak_bridge.lock();

@@ -71,7 +71,7 @@ Outcome StorageCommands::attach(const json::object& parameters) const {
 StorageCommands::Work StorageCommands::plan(const std::string& command, const QueueName& name,
                                             const json::object& parameters) {
   const auto simply = [&parameters](auto change) -> Work {
-    return [change, parameters](const Migrator::Progress&) {
+    return [change = std::move(change), parameters](const Migrator::Progress&) {
       change();
       return parameters;
     };

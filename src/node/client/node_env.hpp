@@ -57,7 +57,8 @@ class NodeEnv : public LoopEnv {
   // Moves a completion to the loop, which no longer runs once this object is gone.
   template <class Handler>
   auto on_loop(Handler handler) {
-    return [this, weak = weak_loop_, handler](error_code error, auto... results) {
+    return [this, weak = weak_loop_, handler = std::move(handler)](error_code error,
+                                                                   auto... results) {
       const auto loop = weak.lock();
       if (!loop) return;
       boost::asio::post(*loop, [this, handler, error, ... values = std::move(results)]() mutable {
@@ -135,6 +136,7 @@ class NodeEnv : public LoopEnv {
                           if (to_all && !problem && !result.complete)
                             problem.code = errc::timed_out;
                           std::vector<Buffer> replies;
+                          replies.reserve(result.replies.size());
                           for (const Reply& reply : result.replies)
                             replies.push_back(buffer_of(reply.payload));
                           done(problem, replies);

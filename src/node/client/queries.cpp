@@ -41,9 +41,10 @@ void complete_with(const auto& done, const Calls::Answers& answers, const auto& 
 }
 
 void call(Client& client, const Query& query, const auto& done, auto read) {
-  start_call(client, query, done, [done, read](error_code error, const Calls::Answers& answers) {
-    error ? done->fail(error) : complete_with(done, answers, read);
-  });
+  start_call(client, query, done,
+             [done, read = std::move(read)](error_code error, const Calls::Answers& answers) {
+               error ? done->fail(error) : complete_with(done, answers, read);
+             });
 }
 
 void call(Client& client, const Query& query, Done<> done) {

@@ -29,7 +29,7 @@ queue::Records read_records(const MemoryLogs::Records& log, const queue::ReadRec
 }
 
 queue::Outcome apply_to_logs(StoredLogs& logs, const queue::Action& action) {
-  const queue::Error missing{queue::ErrorCode::queue_does_not_exist, "The log does not exist."};
+  queue::Error missing{queue::ErrorCode::queue_does_not_exist, "The log does not exist."};
   if (const auto* read = get_if<queue::ReadRecords>(&action)) {
     if (!logs.contains(read->queue.name)) return missing;
     return read_records(logs[read->queue.name], *read);

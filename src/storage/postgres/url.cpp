@@ -39,7 +39,7 @@ std::vector<Settings> split_hosts(const Settings& settings) {
 
 std::optional<std::string> problem_with_url(const std::string& url) {
   constexpr std::size_t url_bytes_max = 4096;
-  const std::string form = "give a URL such as postgresql://USER@HOST1,HOST2:5433/DATABASE";
+  std::string form = "give a URL such as postgresql://USER@HOST1,HOST2:5433/DATABASE";
   if (!url.starts_with("postgresql://") && !url.starts_with("postgres://")) return form;
   if (url.size() > url_bytes_max) return "the URL is longer than 4096 bytes";
   // libpq would take part of such a password for a host, and print it in its errors.

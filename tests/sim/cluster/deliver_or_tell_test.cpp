@@ -120,7 +120,7 @@ TEST_F(ClusterFixture, ARootKeepsItsGroupWhileItsLeafSetIsRepaired) {
   config.overlay.pastry.leaf_set_size = 8;
   cluster.emplace(config);
   for (const char* prefix : {"46", "26", "63", "5c", "45", "2e", "ef", "38", "e2", "51", "f7"})
-    add({.id = *Id::from_hex(prefix + std::string(Id::bits / 4 - 2, '0'))});
+    add({.id = Id::from_hex(prefix + std::string(Id::bits / 4 - 2, '0'))});
   const SubscriberRecord& subscriber = join(6, "a.log").record();
   cluster->run_for(5s);
   const scribe::Scribe& root = cluster->simulation().peer(2).scribe();

@@ -49,6 +49,7 @@ struct Settings {
     if (pattern) return {groups.at(0) + ".>"};
     if (names == 0) return groups;
     std::vector<std::string> all;
+    all.reserve(names);
     for (std::size_t number = 0; number < names; ++number) all.push_back(name_of(number));
     return all;
   }

@@ -67,7 +67,7 @@ export function checkedJson(label, text) {
   try {
     if (text.trim()) JSON.parse(text);
   } catch (error) {
-    throw new Error(`${label} is not valid JSON: ${error.message}`);
+    throw new Error(`${label} is not valid JSON: ${error.message}`, { cause: error });
   }
   return text.trim();
 }

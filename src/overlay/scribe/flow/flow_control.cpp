@@ -131,6 +131,7 @@ bool FlowControl::is_drained(const Id& id) const {
 
 std::vector<Id> FlowControl::busy_groups() const {
   std::vector<Id> busy;
+  busy.reserve(streams_.size());
   for (const auto& [id, stream] : streams_) busy.push_back(id);
   return busy;
 }

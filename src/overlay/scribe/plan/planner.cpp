@@ -275,6 +275,7 @@ bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
 
 void Planner::tick() {
   std::vector<Id> ids;
+  ids.reserve(plans_.size());
   for (const auto& [id, plan] : plans_) ids.push_back(id);
   for (const Id& id : ids) {
     Plan* plan = current_plan(id);

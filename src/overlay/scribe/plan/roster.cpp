@@ -150,6 +150,7 @@ bool Roster::infer_zones(const PeerTable& peers, std::vector<PlanShape::Node>& n
 
 void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
   std::vector<PlanShape::Node> nodes;
+  nodes.reserve(members_.size() + 1);
   for (const auto& [peer, member] : members_)
     nodes.push_back({peer, peers[peer].zone, member.relays});
   nodes.push_back({root_, peers[root_].zone});

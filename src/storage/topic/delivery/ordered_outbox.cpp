@@ -10,6 +10,7 @@ void OrderedOutbox::start(const Slot& slot) {
   take(failing() ? 1 : batch_max, [this, slot](std::vector<Backlog::Entry>& entries) {
     sending_ = std::move(entries);
     std::vector<Delivery> deliveries;
+    deliveries.reserve(sending_.size());
     for (const Backlog::Entry& entry : sending_) deliveries.push_back(entry.delivery);
     send_(
         std::move(deliveries),
