@@ -28,7 +28,7 @@ CPP_FUNCTIONS = re.compile(
     r"|([\w:]+[*& ]+)?google::protobuf::(?!.*File)"
     r"|std::(__cxx11::basic_string<|allocator<|_Rb_tree_|_Hash_bytes|__detail::_(List|Prime)"
     r"|__throw_|__glibcxx_assert|bad_|exception|\w+_error|out_of_range|nothrow|terminate"
-    r"|ios_base::Init)")
+    r"|ios_base::Init|ios_base_library_init)")
 
 
 def may_include(header: str) -> bool:

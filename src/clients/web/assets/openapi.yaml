@@ -136,7 +136,7 @@ paths:
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
         - name: at_most_once
           in: query
-          description: Accept that jobs are lost on a disconnect. `queue_group` and `anycast` need it.
+          description: Accept losing jobs on a disconnect. `queue_group` and `anycast` need it.
           schema: {type: boolean}
         - name: prefetch
           in: query

@@ -5,7 +5,7 @@
 #include "base/error_cause.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
-#include "overlay/peer/consumer_lease.hpp"
+#include "overlay/peer/subscriptions/consumer_lease.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/wire/named_batch.hpp"

@@ -1,4 +1,4 @@
-#include "overlay/peer/consumer_lease.hpp"
+#include "overlay/peer/subscriptions/consumer_lease.hpp"
 
 #include "overlay/durable/calls.hpp"
 
