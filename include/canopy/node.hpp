@@ -60,6 +60,10 @@ class HealthQueries;
 class PublishIntake;
 }  // namespace node
 
+namespace sim {
+class VirtualDaemon;
+}
+
 enum class Beginning : std::uint8_t {
   founds,   // a new cluster
   resumes,  // alone, for now, in the cluster that its data directory names
@@ -430,6 +434,9 @@ class Node {
   friend class Gateway;
   friend class node::HealthQueries;
   friend class node::PublishIntake;
+  friend class sim::VirtualDaemon;
+
+  Node(boost::asio::any_io_executor executor, std::shared_ptr<detail::NodeCore> core);
 
   std::shared_ptr<detail::NodeCore> core_;
   detail::NodeRef ref_;

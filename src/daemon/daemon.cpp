@@ -23,7 +23,7 @@
 #include "clients/control/control_path.hpp"
 #include "clients/control/control_server.hpp"
 #include "clients/session/health.hpp"
-#include "clients/session/session.hpp"
+#include "clients/session/work_recall.hpp"
 #include "daemon/daemon_log.hpp"
 #include "daemon/heap_trimmer.hpp"
 #include "daemon/reloader.hpp"
@@ -123,7 +123,8 @@ class Daemon {
     // Scripts wait for the line of the first module, so it comes last.
     for (Module* module : modules_) listeners_.insert(0, module->start({io_, settings_, hub_}));
     control_.emplace(
-        io_, hub_, socket, [this] { stop(); }, control_limits(settings_));
+        io_, hub_, [this] { stop(); }, control_limits(settings_));
+    control_->listen(socket);
     control_->serve_backups(settings_.data);
     reloader_.start(hub_);
     hub_.setup_findings = [this] { return setup_findings(); };
@@ -254,33 +255,14 @@ class Daemon {
   void drain() {
     if (std::exchange(stopping_, true)) return;
     reloader_.stop();
-    control_->drain(std::min(settings_.departure_time_max, control_drain_max),
-                    [this] { drain_modules(modules_.size()); });
+    control_->drain(settings_.departure_time_max, [this] { drain_modules(modules_.size()); });
   }
 
   // The last comes first, because its clients may still use the others.
   void drain_modules(std::size_t count) {
     if (count == 0)
-      return recall_work(net::mono_now() + std::min(settings_.departure_time_max, recall_time_max));
+      return clients::recall_work(hub_, settings_.departure_time_max, [this] { depart(); });
     modules_[count - 1]->drain([this, count] { drain_modules(count - 1); });
-  }
-
-  // Lets workers say how far they have got, so that no job is lost or repeated.
-  void recall_work(MonoTime until) {
-    const bool overdue = net::mono_now() >= until;
-    bool waits = false;
-    for (const auto& [id, session] : *hub_.sessions) waits |= session->recall_work(overdue);
-    if (!waits) return depart();
-    if (net::mono_now() >= until + last_worker_stretch * settings_.departure_time_max) {
-      log::warn(
-          "a worker has not fetched its remaining jobs in time, so they may be lost: raise "
-          "--limit-departure");
-      return depart();
-    }
-    recall_timer_.expires_after(std::chrono::milliseconds(10));
-    recall_timer_.async_wait([this, until](error_code error) {
-      if (!error) recall_work(until);
-    });
   }
 
   void depart() {
@@ -298,7 +280,7 @@ class Daemon {
     reloader_.stop();
     signals_.cancel();
     announcement_timer_.cancel();
-    recall_timer_.cancel();
+    session_timers_.stop();
     counter_timer_.cancel();
     settle_timer_.cancel();
     io_.stop();
@@ -307,9 +289,6 @@ class Daemon {
   static constexpr auto announcement_delay_max = std::chrono::seconds(3);
   static constexpr auto settle_time = std::chrono::seconds(2);
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
-  static constexpr Duration recall_time_max = std::chrono::seconds(3);
-  static constexpr int last_worker_stretch = 12;  // of --limit-departure, for sending it its jobs
-  static constexpr Duration control_drain_max = std::chrono::seconds(2);
 
   const DaemonSettings& settings_;
   const Modules& modules_;
@@ -318,7 +297,7 @@ class Daemon {
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
   boost::asio::steady_timer announcement_timer_{io_};
-  boost::asio::steady_timer recall_timer_{io_};
+  TimerQueue session_timers_{io_};
   boost::asio::steady_timer counter_timer_{io_};
   boost::asio::steady_timer settle_timer_{io_};
   std::vector<Counter> observed_counters_;
@@ -326,7 +305,7 @@ class Daemon {
   ServiceNotifier notifier_{io_};
   Reloader reloader_{io_, settings_, modules_};
   Node node_;
-  clients::Hub hub_{node_, options_.cluster, options_.payload_bytes_max};
+  clients::Hub hub_{node_, session_timers_, options_.cluster, options_.payload_bytes_max};
   std::optional<ControlServer> control_;
   std::string listeners_;  // the modules' lines of the announcement
   bool announced_ = false;

@@ -33,8 +33,7 @@ timespec to_timespec(MonoTime time) {
 }  // namespace
 
 struct BootTimer::State : std::enable_shared_from_this<State> {
-  State(boost::asio::io_context& loop, std::function<void()> call)
-      : descriptor(loop, open_timer()), expired(std::move(call)) {}
+  explicit State(boost::asio::io_context& loop) : descriptor(loop, open_timer()) {}
 
   void wait() {
     descriptor.async_wait(boost::asio::posix::stream_descriptor::wait_read,
@@ -56,18 +55,23 @@ struct BootTimer::State : std::enable_shared_from_this<State> {
   bool stopped = false;
 };
 
-BootTimer::BootTimer(boost::asio::io_context& loop, std::function<void()> expired)
-    : state_(std::make_shared<State>(loop, std::move(expired))) {
+BootTimer::BootTimer(boost::asio::io_context& loop) : state_(std::make_shared<State>(loop)) {}
+
+BootTimer::~BootTimer() { stop(); }
+
+void BootTimer::start(std::function<void()> expired) {
+  state_->expired = std::move(expired);
   state_->wait();
 }
 
-BootTimer::~BootTimer() {
+void BootTimer::stop() {
   state_->stopped = true;
   boost::system::error_code ignored;
   state_->descriptor.close(ignored);
 }
 
 void BootTimer::set(MonoTime deadline) {
+  if (state_->stopped) return;
   itimerspec when{};
   // All zero would stop it.
   if (deadline != never) when.it_value = to_timespec(std::max(deadline, MonoTime(Duration(1))));

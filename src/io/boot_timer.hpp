@@ -8,21 +8,24 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 
-#include "base/time.hpp"
+#include "io/clock.hpp"
+#include "io/timer.hpp"
 
 namespace canopy::node {
 
-class BootTimer {
+class BootTimer final : public Timer {
  public:
   // Throws boost::system::system_error if the system gives no timer.
-  BootTimer(boost::asio::io_context& loop, std::function<void()> expired);
+  explicit BootTimer(boost::asio::io_context& loop);
   BootTimer(const BootTimer&) = delete;
   BootTimer& operator=(const BootTimer&) = delete;
-  ~BootTimer();
+  ~BootTimer() override;
 
-  // Expires at this time, at the earliest in the next turn of the loop; replaces
-  // what was set before. `never` stops it.
-  void set(MonoTime deadline);
+  MonoTime now() const override { return net::mono_now(); }
+  WallTime wall_now() const override { return net::wall_now(); }
+  void start(std::function<void()> expired) override;
+  void set(MonoTime deadline) override;
+  void stop() override;
 
  private:
   struct State;

@@ -11,6 +11,10 @@ constexpr Duration chore_delay_max = std::chrono::milliseconds(1100);  // beyond
 
 }  // namespace
 
+TimerQueue::TimerQueue(std::unique_ptr<Timer> timer) : timer_(std::move(timer)) {
+  timer_->start([this] { expire(); });
+}
+
 TimerQueue::Entry TimerQueue::at(MonoTime deadline, Call call) {
   CANOPY_ASSERT(deadline != never);
   Entry entry{deadline, ++last_};
@@ -20,7 +24,7 @@ TimerQueue::Entry TimerQueue::at(MonoTime deadline, Call call) {
 }
 
 TimerQueue::Entry TimerQueue::around(Duration span, Call call) {
-  Entry entry{net::mono_now() + span, ++last_};
+  Entry entry{now() + span, ++last_};
   chores_.emplace(entry, std::move(call));
   arm();
   return entry;
@@ -32,7 +36,7 @@ void TimerQueue::cancel(const Entry& entry) {
 }
 
 void TimerQueue::skip_cancelled() {
-  if (const MonoTime next = next_deadline(); next > armed_) timer_.set(armed_ = next);
+  if (const MonoTime next = next_deadline(); next > armed_) timer_->set(armed_ = next);
 }
 
 MonoTime TimerQueue::next_deadline() const {
@@ -42,7 +46,7 @@ MonoTime TimerQueue::next_deadline() const {
 
 void TimerQueue::expire() {
   armed_ = never;
-  const MonoTime now = net::mono_now();
+  const MonoTime now = timer_->now();
   const std::uint64_t last = last_;  // calls set from here on have to wait
   run_due(calls_, now, last);
   run_due(chores_, now, last);
@@ -64,7 +68,7 @@ void TimerQueue::run_due(std::map<Entry, Call>& calls, MonoTime now, std::uint64
 }
 
 void TimerQueue::arm() {
-  if (const MonoTime next = next_deadline(); next < armed_) timer_.set(armed_ = next);
+  if (const MonoTime next = next_deadline(); next < armed_) timer_->set(armed_ = next);
 }
 
 }  // namespace canopy::node

@@ -1,4 +1,4 @@
-// Calls at points of the boot clock, all by one system timer.
+// Calls at points in time, all by one Timer, whose clocks it passes on.
 //
 // Calls due at the same time run in the order in which they were set, never
 // within at(). One thread, the loop's.
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
@@ -25,10 +26,17 @@ class TimerQueue {
   // Names no call.
   static constexpr Entry none{never, 0};
 
-  explicit TimerQueue(boost::asio::io_context& loop) : timer_(loop, [this] { expire(); }) {}
+  explicit TimerQueue(std::unique_ptr<Timer> timer);
+  explicit TimerQueue(boost::asio::io_context& loop)
+      : TimerQueue(std::make_unique<BootTimer>(loop)) {}
+  TimerQueue(const TimerQueue&) = delete;
+  TimerQueue& operator=(const TimerQueue&) = delete;
+
+  MonoTime now() const { return timer_->now(); }
+  WallTime wall_now() const { return timer_->wall_now(); }
 
   Entry at(MonoTime deadline, Call call);
-  Entry after(Duration span, Call call) { return at(net::mono_now() + span, std::move(call)); }
+  Entry after(Duration span, Call call) { return at(now() + span, std::move(call)); }
   // For a chore that may be a second late. It runs along with another call, if one is due by then.
   Entry around(Duration span, Call call);
 
@@ -36,6 +44,8 @@ class TimerQueue {
   void cancel(const Entry& entry);
   // Keeps the system timer from expiring for calls that were cancelled. It costs a system call.
   void skip_cancelled();
+  // No further call runs, and the queue no longer keeps its loop running.
+  void stop() { timer_->stop(); }
 
  private:
   MonoTime next_deadline() const;
@@ -47,7 +57,7 @@ class TimerQueue {
   std::map<Entry, Call> chores_;
   std::uint64_t last_ = 0;
   MonoTime armed_ = never;
-  BootTimer timer_;
+  const std::unique_ptr<Timer> timer_;
 };
 
 }  // namespace canopy::node

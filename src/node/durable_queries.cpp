@@ -21,7 +21,7 @@ durable::Call call_with(wire::Right right, const OperationContext& node,
 
 }  // namespace
 
-void perform(Overlay& overlay, const detail::CommitQuery& query,
+void perform(LocalPeer& overlay, const detail::CommitQuery& query,
              const std::shared_ptr<Operation<>>& done) {
   const auto& [group, consumer, position, secret] = query;
   const OperationContext& node = overlay.context();
@@ -42,7 +42,7 @@ void perform(Overlay& overlay, const detail::CommitQuery& query,
   node.after_input();
 }
 
-void perform(Overlay& overlay, const detail::HistoryQuery& query,
+void perform(LocalPeer& overlay, const detail::HistoryQuery& query,
              const std::shared_ptr<Operation<GroupHistory>>& done) {
   const auto& [group, secret] = query;
   const OperationContext& node = overlay.context();
@@ -66,7 +66,7 @@ void perform(Overlay& overlay, const detail::HistoryQuery& query,
   node.after_input();
 }
 
-void perform(Overlay& overlay, const detail::RetentionQuery& query,
+void perform(LocalPeer& overlay, const detail::RetentionQuery& query,
              const std::shared_ptr<Operation<Retention>>& done) {
   const OperationContext& node = overlay.context();
   const wire::GroupName name = node.full_name(query.group);
@@ -78,7 +78,7 @@ void perform(Overlay& overlay, const detail::RetentionQuery& query,
   node.after_input();
 }
 
-void perform(Overlay& overlay, const detail::PurgeQuery& query,
+void perform(LocalPeer& overlay, const detail::PurgeQuery& query,
              const std::shared_ptr<Operation<PurgeResult>>& done) {
   const OperationContext& node = overlay.context();
   const wire::GroupName name = node.full_name(query.group);
@@ -88,7 +88,7 @@ void perform(Overlay& overlay, const detail::PurgeQuery& query,
   node.after_input();
 }
 
-void perform(Overlay& overlay, BridgeAnnouncement /*announcement*/,
+void perform(LocalPeer& overlay, BridgeAnnouncement /*announcement*/,
              const std::shared_ptr<Operation<>>& done) {
   overlay.durable_peer().server.announce_bridge();
   overlay.context().after_input();

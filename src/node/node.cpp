@@ -19,21 +19,35 @@ std::size_t size_of(const Payload& payload, const Headers& headers) {
 }
 
 // For start_on(): one function for a peer, and one for a client.
-template <class OfPeer, class OfClient>
-auto either(OfPeer of_peer, OfClient of_client, auto... arguments) {
-  return [of_peer, of_client, ... held = std::move(arguments)]<class Host>(Host& host,
-                                                                           const auto& operation) {
-    if constexpr (std::is_same_v<Host, Overlay>)
-      std::invoke(of_peer, host, held..., operation);
-    else
-      std::invoke(of_client, host, held..., operation);
-  };
+template <class OfPeer, class OfClient, class... Arguments>
+struct Either {
+  template <class Host, class Operation>
+  requires std::invocable<const OfPeer&, Host&, const Arguments&..., const Operation&>
+  void operator()(Host& peer, const Operation& operation) const { call(of_peer, peer, operation); }
+  void operator()(Client& client, const auto& operation) const {
+    call(of_client, client, operation);
+  }
+  void call(const auto& function, auto& host, const auto& operation) const {
+    std::apply([&](const auto&... held) { std::invoke(function, host, held..., operation); },
+               arguments);
+  }
+
+  OfPeer of_peer;
+  OfClient of_client;
+  std::tuple<Arguments...> arguments;
+};
+
+template <class OfPeer, class OfClient, class... Arguments>
+Either<OfPeer, OfClient, Arguments...> either(OfPeer of_peer, OfClient of_client,
+                                              Arguments... arguments) {
+  return {of_peer, of_client, {std::move(arguments)...}};
 }
 
-// A function of one of the overlay's parts.
-auto in(auto part, auto function) {
-  return [part, function](Overlay& overlay, const auto&... arguments) {
-    overlay.at_one_time([&] { std::invoke(function, std::invoke(part, overlay), arguments...); });
+// A function of one of the peer's parts.
+template <class Part, class Host>
+auto in(Part Host::*part, auto function) {
+  return [part, function](Host& peer, const auto&... arguments) {
+    peer.at_one_time([&] { std::invoke(function, std::invoke(part, peer), arguments...); });
   };
 }
 
@@ -159,7 +173,7 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
     if (!core || core->home.is_parent()) return;
     core->mailbox().post_always([raw = core.get(), id] {
       raw->is_client() ? raw->client().cancel_request(*id)
-                       : raw->overlay().messaging().cancel_request(*id);
+                       : raw->peer().messaging().cancel_request(*id);
     });
   };
   start_on(core_, executor_, std::move(done), bytes,
@@ -235,6 +249,9 @@ Node::Node(boost::asio::any_io_executor executor, NodeOptions options)
     : core_(std::make_shared<detail::NodeCore>(executor, std::move(options))),
       ref_(core_, executor),
       executor_(std::move(executor)) {}
+
+Node::Node(boost::asio::any_io_executor executor, std::shared_ptr<detail::NodeCore> core)
+    : core_(std::move(core)), ref_(core_, executor), executor_(std::move(executor)) {}
 
 Node::~Node() { core_->home.is_parent() ? void(immortal(std::move(core_))) : core_->close(); }
 

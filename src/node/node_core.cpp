@@ -95,8 +95,9 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
   } catch (const net::ListenError& error) {
     throw StartError(error.what());
   }
-  intake_ = std::make_shared<node::PublishIntake>(overlay_.get(), nullptr, mailbox_,
-                                                  std::move(executor), options);
+  peer_ = overlay_.get();
+  intake_ =
+      std::make_shared<node::PublishIntake>(peer_, nullptr, mailbox_, std::move(executor), options);
   overlay_->tls().start(credentials);
   listen_address_ = format_endpoint(overlay_->bound());
   if (directory_) overlay_->restore_names(node::NameFile(data_directory_));
@@ -109,6 +110,18 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
   overlay_loop_.start();
 }
 
+NodeCore::NodeCore(boost::asio::io_context& loop, node::LocalPeer& peer, PeerInfo self,
+                   NodeOptions options)
+    : mailbox_(std::make_shared<node::Mailbox>(
+          loop, node::Mailbox::Limits{options.mailbox_calls_max, options.mailbox_bytes_max})),
+      peer_(&peer),
+      is_client_(false),
+      intake_(std::make_shared<node::PublishIntake>(peer_, nullptr, mailbox_, loop.get_executor(),
+                                                    options)),
+      self_(std::move(self)),
+      payload_bytes_max_(options.payload_bytes_max),
+      options_(std::move(options)) {}
+
 void NodeCore::start_client(const boost::asio::any_io_executor& executor,
                             const NodeOptions& options,
                             std::vector<client::DaemonAddress> daemons) {
@@ -118,8 +131,8 @@ void NodeCore::start_client(const boost::asio::any_io_executor& executor,
   };
   const peer::HostHandle host{std::bind_front(&node::Mailbox::post_always, mailbox_), {}};
   client_ = std::make_unique<client::Client>(
-      overlay_loop_.context(), options, std::move(daemons),
-      std::make_shared<peer::HostHandle>(host), executor,
+      overlay_loop_.context(), std::make_unique<node::BootTimer>(overlay_loop_.context()), options,
+      std::move(daemons), std::make_shared<peer::HostHandle>(host), executor,
       client::Client::Hooks{std::bind_front(&NodeCore::failed, this), limit_payload});
   intake_ =
       std::make_shared<node::PublishIntake>(nullptr, client_.get(), mailbox_, executor, options);

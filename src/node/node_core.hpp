@@ -37,6 +37,10 @@ class NodeCore {
  public:
   // Throws StartError.
   NodeCore(boost::asio::any_io_executor executor, NodeOptions options);
+  // For a peer that its owner runs on `loop`. It starts no thread, and lacks the operations that
+  // need an Overlay. The peer and the loop must outlive it.
+  NodeCore(boost::asio::io_context& loop, node::LocalPeer& peer, PeerInfo self,
+           NodeOptions options);
   ~NodeCore();
 
   // Stops the threads and ends every operation. Not from one of its threads.
@@ -45,10 +49,12 @@ class NodeCore {
   node::Mailbox& mailbox() noexcept { return *mailbox_; }
   node::PublishIntake& intake() noexcept { return *intake_; }
   bool is_client() const noexcept { return is_client_; }
-  // A node has one of these two. On the overlay's thread only.
+  bool has_overlay() const noexcept { return overlay_ != nullptr; }
+  // A node has a client or a peer, which is usually its overlay. On the overlay's thread only.
   client::Client& client() noexcept { return *client_; }
+  node::LocalPeer& peer() noexcept { return *peer_; }
   node::Overlay& overlay() noexcept {
-    CANOPY_ASSERT(!is_client_);
+    CANOPY_ASSERT(overlay_);
     return *overlay_;
   }
 
@@ -88,6 +94,7 @@ class NodeCore {
   std::optional<node::EventLoop> disk_loop_;
   std::shared_ptr<node::Mailbox> mailbox_;
   std::unique_ptr<node::Overlay> overlay_;
+  node::LocalPeer* peer_ = nullptr;
   std::unique_ptr<client::Client> client_;
   const bool is_client_;
   std::shared_ptr<node::PublishIntake> intake_;

@@ -42,7 +42,8 @@ net::LinkOptions link_options(const NodeOptions& options) {
 Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire::Hello hello,
                  std::shared_ptr<Mailbox> mailbox, boost::asio::any_io_executor executor,
                  OverlayHooks hooks)
-    : options_(options),
+    : LocalPeer(std::make_unique<BootTimer>(loop), std::make_shared<SharedIndex>()),
+      options_(options),
       config_(overlay_config(options)),
       hooks_(std::move(hooks)),
       mailbox_(std::move(mailbox)),
@@ -51,7 +52,6 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
                            [](const std::string& text) { log::warn("{}", text); }})),
       executor_(std::move(executor)),
       random_(system_entropy()),
-      timers_(loop),
       links_(loop, peers_, *this, std::move(hello), link_options(options), random_.next()),
       bound_(links_.listen(*parse_endpoint(options.listen))),
       self_(advertise()),
@@ -184,10 +184,6 @@ void Overlay::wait(std::shared_ptr<Operation<>> done) {
   if (state_ == NodeState::stopped) return done->complete(ended_by_);
   std::erase_if(wait_done_, [](const auto& other) { return other->claimed(); });
   wait_done_.push_back(std::move(done));
-}
-
-void Overlay::status(const std::shared_ptr<Operation<NodeStatus>>& done) {
-  if (!done->claimed()) done->complete({}, current_status());
 }
 
 NodeStatus Overlay::current_status() {

@@ -42,8 +42,8 @@
 #include "node/health_queries.hpp"
 #include "node/inspector.hpp"
 #include "node/links/links.hpp"
+#include "node/local_peer.hpp"
 #include "node/peer_tls.hpp"
-#include "node/shared_index.hpp"
 #include "node/traffic_survey.hpp"
 #include "overlay/peer/peer.hpp"
 
@@ -67,7 +67,10 @@ struct OverlayHooks {
   std::function<void(bool succeeded)> dialled;
 };
 
-class Overlay final : private peer::Host, private net::LinkEvents, private BootstrapHost {
+class Overlay final : public LocalPeer,
+                      private peer::Host,
+                      private net::LinkEvents,
+                      private BootstrapHost {
  public:
   // `hello` is what the peer says of itself; its descriptor lacks addresses.
   // Listens; throws StartError.
@@ -92,17 +95,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   FoundingStep first_step() const noexcept { return bootstrap_.first_step(); }
   const Endpoint& bound() const noexcept { return bound_; }
   PeerTls& tls() noexcept { return tls_; }
-  TimerQueue& timers() noexcept { return timers_; }
-  // Runs a short step with one reading of the clock. A message asks for the time dozens of times.
-  template <class Step>
-  void at_one_time(Step step) {
-    const MonoTime outer = std::exchange(step_time_, net::mono_now());
-    step();
-    step_time_ = outer;
-  }
-  std::shared_ptr<const SharedIndex> interest_index() const noexcept { return index_; }
   peer::NameSync& name_sync() noexcept { return peer_.name_sync(); }
-  durable::Parts& durable_peer() noexcept { return peer_.durable(); }
 
   // Best-effort messages between gateways. The receiver is called on the overlay's thread.
   using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;
@@ -127,7 +120,6 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void start(std::shared_ptr<Operation<>> done);
   void stop(std::shared_ptr<Operation<>> done);
   void wait(std::shared_ptr<Operation<>> done);
-  void status(const std::shared_ptr<Operation<NodeStatus>>& done);
   // `facts` has what only the caller knows: those of the files and of the daemon.
   using Assessed = std::function<void(boost::system::error_code, Health)>;
   void assess(Effort effort, const NodeFacts& facts, const Assessed& done);
@@ -138,14 +130,15 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   Doctor& doctor() noexcept { return doctor_; }
   // Whether a group that the ring does not know may be defined on peers that are away.
   bool may_lack_groups();
-  const OperationContext& context() const noexcept { return peer_.context(); }
-  GroupAdmin& admin() noexcept { return peer_.admin(); }
-  Messaging& messaging() noexcept { return peer_.messaging(); }
   Inspector& inspector() noexcept { return inspector_; }
   CensusTaker& census() noexcept { return census_; }
   TrafficSurvey& traffic() noexcept { return traffic_; }
 
  private:
+  // LocalPeer
+  peer::Peer& hosted() override { return peer_; }
+  NodeStatus current_status() override;
+
   // peer::Host
   MonoTime now() const override { return step_time_ != never ? step_time_ : net::mono_now(); }
   Random& random() override { return random_; }
@@ -212,11 +205,9 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void departure_over(boost::system::error_code error);
   void stopped(boost::system::error_code error);
 
-  NodeStatus current_status();
   Health current_health(NodeFacts facts);
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
-  MonoTime step_time_ = never;  // within at_one_time()
   // The layers refer to these two, which change only in seed_accepted().
   NodeOptions options_;
   scribe::OverlayConfig config_;
@@ -228,11 +219,9 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   GatewayReceiver gateway_receiver_;
   PeerTable peers_{PeerTable::daemon_capacity};
   Random random_;
-  TimerQueue timers_;
   net::Links links_;
   const Endpoint bound_;
   const PeerRef self_;
-  const std::shared_ptr<SharedIndex> index_ = std::make_shared<SharedIndex>();
   peer::Peer peer_{options_, config_, self_, *this, index_};
   const NodeState& state_ = peer_.state();
   Inspector inspector_;

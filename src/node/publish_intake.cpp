@@ -2,8 +2,8 @@
 
 #include "base/prefetch.hpp"
 #include "node/client/queries.hpp"
+#include "node/local_peer.hpp"
 #include "node/node_core.hpp"
-#include "node/overlay.hpp"
 #include "overlay/wire/key_header.hpp"
 #include "overlay/wire/named_batch.hpp"
 
@@ -44,7 +44,7 @@ wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t
 
 // Publishes the runs of messages that `check` accepts, and fails the others in their places.
 template <class Check>
-void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batch& batch,
+void publish_accepted(LocalPeer& overlay, const GroupName& group, const wire::Batch& batch,
                       const PublishOptions& options, const BatchObserverRef& done, Check check,
                       Recipients recipients, const wire::LabelsRef& labels) {
   std::uint32_t first = 0;
@@ -70,7 +70,7 @@ void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batc
 
 }  // namespace
 
-PublishIntake::PublishIntake(Overlay* overlay, client::Client* client,
+PublishIntake::PublishIntake(LocalPeer* overlay, client::Client* client,
                              std::shared_ptr<Mailbox> mailbox,
                              boost::asio::any_io_executor executor, const NodeOptions& options)
     : overlay_(overlay),
@@ -374,7 +374,7 @@ void PublishIntake::run_next_round() {
   if (wide_round != 0) {
     const auto batches = static_cast<Duration::rep>(running_->batches.size());
     end_deferral_after(std::min(batches * deferral_per_batch, wide_deferral_max));
-  } else if (deferring && !awaiting && timer_.first > net::mono_now() + deferral_max) {
+  } else if (deferring && !awaiting && timer_.first > timers().now() + deferral_max) {
     end_deferral_after(deferral_max);
   }
   submit_slice(0, wide_round);
@@ -416,10 +416,13 @@ void PublishIntake::prefetch(std::span<const OpenBatch> next) {
   overlay_->messaging().prefetch_publishes(names);
 }
 
+TimerQueue& PublishIntake::timers() const {
+  return client_ ? client_->uplink().timers() : overlay_->timers();
+}
+
 void PublishIntake::end_deferral_after(Duration time) {
-  TimerQueue& timers = client_ ? client_->uplink().timers() : overlay_->timers();
-  timers.cancel(timer_);
-  timer_ = timers.after(time, [this] {
+  timers().cancel(timer_);
+  timer_ = timers().after(time, [this] {
     timer_ = TimerQueue::none;
     std::unique_lock lock(mutex_);
     deferring_ = false;

@@ -37,12 +37,12 @@ class Client;
 
 namespace canopy::node {
 
-class Overlay;
+class LocalPeer;
 
 class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
  public:
   // It serves either an overlay or a client. The functions for a daemon's sessions need an overlay.
-  PublishIntake(Overlay* overlay, client::Client* client, std::shared_ptr<Mailbox> mailbox,
+  PublishIntake(LocalPeer* overlay, client::Client* client, std::shared_ptr<Mailbox> mailbox,
                 boost::asio::any_io_executor executor, const NodeOptions& options);
 
   static PublishIntake& of(Node& node);
@@ -122,9 +122,10 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void prefetch(std::span<const OpenBatch> next);
   void submit(OpenBatch& open, std::uint64_t wide_round);
   void submit_to_client(OpenBatch& open);
+  TimerQueue& timers() const;
   void end_deferral_after(Duration time);
 
-  Overlay* const overlay_;
+  LocalPeer* const overlay_;
   client::Client* const client_;
   const std::shared_ptr<Mailbox> mailbox_;
   const boost::asio::any_io_executor executor_;

@@ -8,13 +8,17 @@
 
 namespace canopy::detail {
 
-// Calls `call` with the node's overlay or client. A client lacks what takes only an overlay.
+// Calls `call` with the node's client or peer. Some calls take only an overlay.
 void run_on(NodeCore& core, const auto& call, const auto& operation) {
-  if (!core.is_client()) return call(core.overlay(), operation);
-  if constexpr (requires { call(core.client(), operation); })
-    call(core.client(), operation);
-  else
-    operation->fail(errc::unsupported);
+  if (core.is_client()) {
+    if constexpr (requires { call(core.client(), operation); })
+      return call(core.client(), operation);
+  } else if constexpr (requires { call(core.peer(), operation); }) {
+    return call(core.peer(), operation);
+  } else if (core.has_overlay()) {
+    return call(core.overlay(), operation);
+  }
+  operation->fail(errc::unsupported);
 }
 
 // Starts an operation: `call` runs on the overlay's thread, unless the node is

@@ -18,6 +18,7 @@ constexpr std::chrono::minutes backup_idle_max{5};
 }  // namespace
 
 ControlBackups::~ControlBackups() {
+  timers_.cancel(idle_timer_);
   if (worker_) worker_->join();
 }
 
@@ -54,11 +55,8 @@ void ControlBackups::read(std::uint64_t client, Handler handler) {
         {}, control::make_answer(failure_answer(
                 errc::timed_out, "the snapshot was dropped after 5 minutes without progress")));
   }
-  idle_timer_.expires_after(backup_idle_max);
-  idle_timer_.async_wait(
-      [this, client, weak = std::weak_ptr(source_)](boost::system::error_code error) {
-        if (!error && !weak.expired()) release(client);
-      });
+  timers_.cancel(idle_timer_);
+  idle_timer_ = timers_.after(backup_idle_max, [this, client] { release(client); });
   boost::asio::post(
       *worker_, [&io = io_, source = source_, handler = std::move(handler)]() mutable {
         boost::asio::post(
@@ -68,7 +66,7 @@ void ControlBackups::read(std::uint64_t client, Handler handler) {
 
 void ControlBackups::release(std::uint64_t client) {
   if (!source_ || client != client_) return;
-  idle_timer_.cancel();
+  timers_.cancel(idle_timer_);
   boost::asio::post(*worker_, [source = std::move(source_)]() mutable { source.reset(); });
 }
 

@@ -11,11 +11,11 @@
 #include <string>
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
 #include "clients/control/backup_source.hpp"
 #include "clients/session/queues.hpp"
+#include "io/timer_queue.hpp"
 
 namespace canopy::node {
 
@@ -23,7 +23,7 @@ class ControlBackups {
  public:
   using Handler = std::function<void(boost::system::error_code, control::AnswerEnvelope)>;
 
-  explicit ControlBackups(boost::asio::io_context& io) : io_(io), idle_timer_(io) {}
+  ControlBackups(boost::asio::io_context& io, TimerQueue& timers) : io_(io), timers_(timers) {}
   ~ControlBackups();
   ControlBackups(const ControlBackups&) = delete;
   ControlBackups& operator=(const ControlBackups&) = delete;
@@ -43,7 +43,8 @@ class ControlBackups {
 
  private:
   boost::asio::io_context& io_;
-  boost::asio::steady_timer idle_timer_;
+  TimerQueue& timers_;
+  TimerQueue::Entry idle_timer_ = TimerQueue::none;
   std::optional<boost::asio::thread_pool> worker_;
   std::filesystem::path directory_;
   std::shared_ptr<BackupSource> source_;  // used and destroyed by the worker

@@ -10,14 +10,14 @@
 #include <functional>
 
 #include "base/fifo.hpp"
-#include "clients/control/control_channel.hpp"
+#include "node/links/channel.hpp"
 #include "overlay/wire/control_messages.hpp"
 
 namespace canopy::node {
 
 class ControlOutbox {
  public:
-  explicit ControlOutbox(ControlChannel& channel) : channel_(channel) {}
+  explicit ControlOutbox(net::Channel& channel) : channel_(channel) {}
 
   void send(std::uint64_t id, control::AnswerEnvelope answer, bool more = false);
   void send_event(std::uint64_t id, control::AnswerEnvelope event);
@@ -33,7 +33,7 @@ class ControlOutbox {
  private:
   void enqueue(std::uint64_t id, control::AnswerEnvelope answer, bool more);
 
-  ControlChannel& channel_;
+  net::Channel& channel_;
   std::deque<wire::EncodedFrame> frames_;
   Fifo<std::function<void()>> waiting_;
   bool holds_answers_ = false;

@@ -21,28 +21,12 @@ namespace {
 // Clients beyond the limit that hear why at the same time; others are just closed.
 constexpr std::size_t farewells_max = 8;
 
+constexpr Duration drain_time_max = std::chrono::seconds(2);
 constexpr Duration drain_poll_interval = std::chrono::milliseconds(10);
 
 constexpr Duration majority_poll_interval = std::chrono::seconds(1);
 // A shorter outage only delays messages, whereas a client that moves breaks their order.
 constexpr Duration minority_notice_delay = std::chrono::seconds(20);
-
-class SocketChannel final : public ControlChannel {
- public:
-  explicit SocketChannel(std::shared_ptr<net::FrameChannel> frames) : frames_(std::move(frames)) {}
-
-  void start(net::ChannelHandlers handlers) override { frames_->start(std::move(handlers)); }
-  bool send(const wire::EncodedFrame& frame) override { return frames_->send(frame); }
-  std::size_t queued_bytes() const override { return frames_->queued_bytes(); }
-  void set_reading(bool reading) override {
-    reading ? frames_->resume_reading() : frames_->pause_reading();
-  }
-  void finish() override { frames_->finish(); }
-  void close() override { frames_->close(); }
-
- private:
-  const std::shared_ptr<net::FrameChannel> frames_;
-};
 
 }  // namespace
 
@@ -60,16 +44,10 @@ net::LocalListenerOptions ControlServer::listener_options() {
   return options;
 }
 
-ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std::string path,
+ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub,
                              std::function<void()> shutdown, ControlLimits limits)
     : host_(std::make_shared<ControlHost>(ControlHost{hub, io, std::move(shutdown), limits})),
-      backups_(std::make_unique<ControlBackups>(io)),
-      drain_timer_(io),
-      majority_timer_(io),
-      listener_(
-          io, std::move(path),
-          [this](std::shared_ptr<net::FrameChannel> channel) { accept(std::move(channel)); },
-          listener_options()) {
+      backups_(std::make_unique<ControlBackups>(io, hub.timers)) {
   host_->backups = backups_.get();
   host_->watch_majority = [this] { watch_majority(); };
   hub.control = this;
@@ -81,11 +59,20 @@ ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std
 }
 
 ControlServer::~ControlServer() {
+  host_->hub.timers.cancel(drain_timer_);
+  host_->hub.timers.cancel(majority_timer_);
   host_->hub.control = nullptr;
   host_->watch_majority = nullptr;
   host_->hub.counters.erase("--control");
   for (const auto& weak : sessions_)
     if (const auto session = weak.lock()) session->finish();
+}
+
+void ControlServer::listen(std::string path) {
+  listener_ = std::make_unique<net::LocalListener>(
+      host_->io, std::move(path),
+      [this](std::shared_ptr<net::FrameChannel> channel) { accept(std::move(channel)); },
+      listener_options());
 }
 
 void ControlServer::serve_backups(const std::string& data_directory) {
@@ -94,23 +81,26 @@ void ControlServer::serve_backups(const std::string& data_directory) {
 
 void ControlServer::drain(Duration time_max, std::function<void()> done) {
   host_->hub.stopping = true;
+  await_sends(host_->hub.timers.now() + std::min(time_max, drain_time_max), std::move(done));
+}
+
+void ControlServer::await_sends(MonoTime deadline, std::function<void()> done) {
   const bool sending = std::ranges::any_of(sessions_, [](const auto& weak) {
     const auto session = weak.lock();
     return session && session->is_sending();
   });
-  if (!sending || time_max <= Duration()) return done();
-  drain_timer_.expires_after(drain_poll_interval);
-  drain_timer_.async_wait([this, until = net::mono_now() + time_max,
-                           done = std::move(done)](boost::system::error_code error) {
-    if (!error) drain(until - net::mono_now(), done);
+  TimerQueue& timers = host_->hub.timers;
+  if (!sending || timers.now() >= deadline) return done();
+  drain_timer_ = timers.after(drain_poll_interval, [this, deadline, done = std::move(done)] {
+    await_sends(deadline, done);
   });
 }
 
 void ControlServer::watch_majority() {
-  if (majority_timer_.expiry() > std::chrono::steady_clock::now()) return;
-  majority_timer_.expires_after(majority_poll_interval);
-  majority_timer_.async_wait([this, host = host_](boost::system::error_code error) {
-    if (!error && host->watch_majority) check_majority();
+  if (majority_timer_ != TimerQueue::none) return;
+  majority_timer_ = host_->hub.timers.after(majority_poll_interval, [this] {
+    majority_timer_ = TimerQueue::none;
+    check_majority();
   });
 }
 
@@ -132,9 +122,10 @@ void ControlServer::check_majority() {
 
 ControlCounters ControlServer::counters() const noexcept {
   ControlCounters counters = host_->counters;
-  counters.refused += listener_.refused();
-  counters.accept_errors = listener_.accept_errors();
-  counters.malformed += listener_.counters().malformed + listener_.counters().truncated;
+  if (!listener_) return counters;
+  counters.refused += listener_->refused();
+  counters.accept_errors = listener_->accept_errors();
+  counters.malformed += listener_->counters().malformed + listener_->counters().truncated;
   return counters;
 }
 
@@ -154,11 +145,10 @@ void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
                                  "raise --limit-clients and the limit on open files",
                                  host_->limits.clients_max));
   }
-  serve(std::make_shared<SocketChannel>(std::move(channel)),
-        {.rights = clients::Rights::admin, .is_local = true});
+  serve(std::move(channel), {.rights = clients::Rights::admin, .is_local = true});
 }
 
-std::shared_ptr<ControlSession> ControlServer::serve(std::shared_ptr<ControlChannel> channel,
+std::shared_ptr<ControlSession> ControlServer::serve(std::shared_ptr<net::Channel> channel,
                                                      const clients::Client& client) {
   std::erase_if(sessions_, [](const auto& weak) { return weak.expired(); });
   auto session = std::make_shared<ControlSession>(host_, std::move(channel),

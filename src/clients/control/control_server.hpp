@@ -19,13 +19,12 @@
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include "base/text/counter_info.hpp"
-#include "clients/control/control_channel.hpp"
 #include "clients/session/hub.hpp"
 #include "clients/session/tokens.hpp"
 #include "io/log_limit.hpp"
+#include "node/links/channel.hpp"
 #include "node/links/local_socket.hpp"
 
 namespace canopy::node {
@@ -85,11 +84,10 @@ struct ControlHost {
 
 class ControlServer {
  public:
-  // Listens on `path`. A Shutdown request calls `shutdown`, on the
-  // io_context's thread; the connection stays open until the server is gone.
-  // The hub must outlive the server. Throws net::ListenError.
-  ControlServer(boost::asio::io_context& io, clients::Hub& hub, std::string path,
-                std::function<void()> shutdown, ControlLimits limits = {});
+  // A Shutdown request calls `shutdown`, on the io_context's thread; the connection stays open
+  // until the server is gone. The hub must outlive the server.
+  ControlServer(boost::asio::io_context& io, clients::Hub& hub, std::function<void()> shutdown,
+                ControlLimits limits = {});
 
   // Accepts no more, and closes the connections once what is queued for them
   // has been written, or after two seconds: let the io_context run until then.
@@ -97,24 +95,27 @@ class ControlServer {
   ControlServer(const ControlServer&) = delete;
   ControlServer& operator=(const ControlServer&) = delete;
 
+  // Opens the control socket. Throws net::ListenError.
+  void listen(std::string path);
   // Lets clients back up the node's data directory.
   void serve_backups(const std::string& data_directory);
 
   // Serves a client that another listener has accepted, and which counts against that one's limits.
-  std::shared_ptr<ControlSession> serve(std::shared_ptr<ControlChannel> channel,
+  std::shared_ptr<ControlSession> serve(std::shared_ptr<net::Channel> channel,
                                         const clients::Client& client);
 
   // Refuses further messages, and calls `done` when those in flight are acknowledged, or after
-  // `time_max`. Clients then know exactly which messages to send again after a restart.
+  // `time_max` or 2 s. Clients then know exactly which messages to send again after a restart.
   void drain(Duration time_max, std::function<void()> done);
 
-  const std::string& path() const noexcept { return listener_.path(); }
+  const std::string& path() const noexcept { return listener_->path(); }
   ControlCounters counters() const noexcept;
   std::size_t clients() const noexcept;  // connected to the socket now
 
  private:
   void accept(std::shared_ptr<net::FrameChannel> channel);
   net::LocalListenerOptions listener_options();
+  void await_sends(MonoTime deadline, std::function<void()> done);
   void watch_majority();
   void check_majority();
   void turn_away(net::FrameChannel& channel, errc error, const std::string& text);
@@ -123,9 +124,9 @@ class ControlServer {
   std::vector<std::weak_ptr<ControlSession>> sessions_;
   std::uint64_t malformed_seen_ = 0;
   std::unique_ptr<ControlBackups> backups_;
-  boost::asio::steady_timer drain_timer_;
-  boost::asio::steady_timer majority_timer_;
-  net::LocalListener listener_;
+  TimerQueue::Entry drain_timer_ = TimerQueue::none;
+  TimerQueue::Entry majority_timer_ = TimerQueue::none;
+  std::unique_ptr<net::LocalListener> listener_;
 };
 
 }  // namespace canopy::node

@@ -89,7 +89,7 @@ control::Failure publish_failure(const error_code& error, const PublishResult& r
 }  // namespace
 
 ControlSession::ControlSession(std::shared_ptr<ControlHost> host,
-                               std::shared_ptr<ControlChannel> channel, std::uint64_t number,
+                               std::shared_ptr<net::Channel> channel, std::uint64_t number,
                                const clients::Client& client)
     : host_(std::move(host)),
       channel_(std::move(channel)),

@@ -25,7 +25,7 @@ namespace canopy::node {
 
 class ControlSession : public std::enable_shared_from_this<ControlSession> {
  public:
-  ControlSession(std::shared_ptr<ControlHost> host, std::shared_ptr<ControlChannel> channel,
+  ControlSession(std::shared_ptr<ControlHost> host, std::shared_ptr<net::Channel> channel,
                  std::uint64_t number, const clients::Client& client);
 
   // `ended` is the last call, when the client has gone or was sent away.
@@ -130,7 +130,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void update_reading();
 
   std::shared_ptr<ControlHost> host_;
-  std::shared_ptr<ControlChannel> channel_;
+  std::shared_ptr<net::Channel> channel_;
   std::uint64_t number_;
   std::function<void(std::string_view)> ended_;
   std::map<RequestId, Operation> operations_;

@@ -9,7 +9,6 @@
 #include <canopy/pattern.hpp>
 
 #include "clients/control/control_values.hpp"
-#include "io/clock.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
@@ -21,11 +20,11 @@ constexpr std::size_t work_window_max = std::size_t{4} << 20;
 
 constexpr std::size_t remote_subscription_bytes_max = std::size_t{32} << 20;
 
-std::string on_this_clock(const control::Join& request) {
+std::string on_this_clock(const control::Join& request, WallTime now) {
   std::optional<wire::Cursor> cursor = wire::Cursor::decode(request.cursor());
   const std::uint64_t clock_ms = std::min(request.cursor_clock_ms(), wire::Cursor::time_ms_max);
   if (!cursor) return {};
-  cursor->shift(wire::Cursor::offset(WallTime(WallClock::duration(clock_ms)), net::wall_now()));
+  cursor->shift(wire::Cursor::offset(WallTime(WallClock::duration(clock_ms)), now));
   return cursor->encode();
 }
 
@@ -197,7 +196,8 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   // While a remote client is out of reach, its messages wait here.
   if (!session_.client().is_local && options.flow != FlowPolicy::drop)
     options.queue_bytes_max = lowered(remote_subscription_bytes_max, request.queue_bytes_max());
-  if (request.has_cursor()) options.cursor = on_this_clock(request);
+  if (request.has_cursor())
+    options.cursor = on_this_clock(request, session_.hub().timers.wall_now());
   options.name =
       request.subscriber().empty() ? fmt::format("client {}", client_) : request.subscriber();
   options.consumer = request.consumer();

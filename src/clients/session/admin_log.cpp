@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/text/excerpt.hpp"
-#include "io/clock.hpp"
 #include "io/log.hpp"
 
 namespace canopy::clients {
@@ -53,7 +52,7 @@ void write_admin_line(const Session& session, std::string_view request) {
 
 bool was_logged_recently(const Session& session, std::string_view request) {
   Hub::RecentActions& recent = session.hub().recent_actions;
-  if (const MonoTime now = net::mono_now();
+  if (const MonoTime now = session.hub().timers.now();
       now >= recent.expires || recent.keys.size() >= recent_actions_max)
     recent = {{}, now + std::chrono::minutes(1)};
   const std::string host = session.address().substr(0, session.address().rfind(':'));

@@ -4,10 +4,8 @@
 
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include "clients/session/feed_merger.hpp"
-#include "io/clock.hpp"
 #include "node/publish_intake.hpp"
 #include "overlay/peer/subscriptions/head_starts.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
@@ -42,19 +40,19 @@ void Feed::start() {
   if (checks_after_join()) return join();
   // The check needs the group's root, which may be silent. A group that nobody has created has no
   // list, and other peers can vouch for that.
-  std::shared_ptr<boost::asio::steady_timer> timer;
+  node::TimerQueue& timers = session_.hub().timers;
+  node::TimerQueue::Entry timer = node::TimerQueue::none;
   if (node::HeadStarts::applies_to(options_)) {
-    timer = std::make_shared<boost::asio::steady_timer>(session_.hub().node.get_executor(),
-                                                        node::HeadStarts::patience);
-    timer->async_wait(while_open([this](error_code cancelled) {
-      if (cancelled || joining_) return;
-      node::PublishIntake::of(session_.hub().node).when_not_created(group_, while_open([this] {
-                                                                      join();
-                                                                    }));
-    }));
+    const auto ask_others = [this] {
+      if (joining_) return;
+      const auto vouched = while_open([this] { join(); });
+      node::PublishIntake::of(session_.hub().node).when_not_created(group_, vouched);
+    };
+    timer = timers.after(node::HeadStarts::patience, while_open(ask_others));
   }
   session_.check(group_, GroupRight::join, options_.token, Freshness::current,
-                 while_open([this, timer](error_code error) {
+                 while_open([this, &timers, timer](error_code error) {
+                   timers.cancel(timer);
                    if (!error) return join();
                    if (!joining_ || error == errc::denied) end(error);
                  }));
@@ -301,7 +299,8 @@ void Feed::hand_back(bool may_keep, bool wants_outcome) {
 void Feed::await_sent_work() {
   constexpr Duration transit_time = std::chrono::seconds(3);
   if (sink_->congested()) return sink_->when_writable(while_open([this] { await_sent_work(); }));
-  sends_work_until_ = net::mono_now() + (session_.client().is_local ? Duration() : transit_time);
+  sends_work_until_ =
+      session_.hub().timers.now() + (session_.client().is_local ? Duration() : transit_time);
 }
 
 // For a client that confirms nothing, the node hands back what is queued when it stops.
@@ -314,7 +313,7 @@ bool Feed::recall_work(bool overdue) {
     flushing_ = awaits_client_ && !is_held();
     resume();
   }
-  if (net::mono_now() < sends_work_until_) return true;
+  if (session_.hub().timers.now() < sends_work_until_) return true;
   if (unconfirmed_.messages() == 0 && withdrawn_.empty())
     return !overdue && (handing_back_ || !requests.empty() || flushing_);
   if (is_first) sink_->on_recall();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "io/clock.hpp"
 #include "node/publish_intake.hpp"
 
 namespace canopy::clients {
@@ -54,9 +53,9 @@ void GroupAccess::check(const GroupName& group, GroupRight right, const std::str
       node::PublishIntake::of(node_).classify(group, true) == node::NameClass::open)
     return done({});
   Entry& entry = known == entries_.end() ? entries_[group] : known->second;
-  if (freshness == Freshness::recent && net::mono_now() < entry.expires &&
+  if (freshness == Freshness::recent && clock_.now() < entry.expires &&
       allows(entry.list, right, token)) {
-    if (net::mono_now() > entry.expires - access_renewal_lead) fetch(group, entry);
+    if (clock_.now() > entry.expires - access_renewal_lead) fetch(group, entry);
     return done({});
   }
   auto& checks =
@@ -87,7 +86,7 @@ void GroupAccess::fetched(const GroupName& group, boost::system::error_code erro
   --lookups_;
   Entry& entry = entries_.at(group);
   entry.list = std::move(list);
-  entry.expires = error ? MonoTime{} : net::mono_now() + access_list_lifetime;
+  entry.expires = error ? MonoTime{} : clock_.now() + access_list_lifetime;
   const auto checks = std::exchange(entry.this_lookup, std::exchange(entry.next_lookup, {}));
   entry.fetching = !entry.this_lookup.empty();
   if (entry.fetching) queued_.push(group);

@@ -16,6 +16,7 @@
 #include "base/fifo.hpp"
 #include "base/time.hpp"
 #include "clients/session/tokens.hpp"
+#include "io/timer_queue.hpp"
 
 namespace canopy::clients {
 
@@ -30,7 +31,7 @@ class GroupAccess {
  public:
   using Handler = std::function<void(boost::system::error_code)>;
 
-  explicit GroupAccess(Node& node) : node_(node) {}
+  GroupAccess(Node& node, const node::TimerQueue& clock) : node_(node), clock_(clock) {}
 
   // Completes with success, errc::denied or the error of the lookup, possibly within the call.
   void check(const GroupName& group, GroupRight right, const std::string& token,
@@ -72,6 +73,7 @@ class GroupAccess {
   void fetched(const GroupName& group, boost::system::error_code error, AccessList list);
 
   Node& node_;
+  const node::TimerQueue& clock_;
   Grant operators_{.everybody = false};
   std::map<GroupName, Entry> entries_;
   std::map<std::string, TokenId> keys_;  // deriving a public key is slow

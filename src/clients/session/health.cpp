@@ -4,7 +4,6 @@
 
 #include "base/text/excerpt.hpp"
 #include "clients/session/verbs.hpp"
-#include "io/clock.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -44,7 +43,7 @@ void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health
   daemon.needs_seed_majority = needs_seed_majority;
   daemon.counters = listener_counters(hub);
   if (hub.changed_files) daemon.changed_files = hub.changed_files();
-  daemon.transfer_problems = hub.transfers.receiver_problems(net::mono_now());
+  daemon.transfer_problems = hub.transfers.receiver_problems(hub.timers.now());
   std::vector<Finding> setup = hub.setup_findings ? hub.setup_findings() : std::vector<Finding>();
   node::HealthQueries::assess(hub.node, effort, std::move(daemon),
                               [setup = std::move(setup), done = std::move(done)](

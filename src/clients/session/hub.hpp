@@ -35,6 +35,7 @@ using ListedSessions = std::map<std::uint64_t, const Session*>;  // by the clien
 
 struct Hub {
   Node& node;
+  node::TimerQueue& timers;  // on the node's executor, and the sessions' only clock
   const std::string cluster;
   const std::size_t payload_bytes_max;
   std::shared_ptr<Queues> queues = {};     // null without a gateway, and once it closes
@@ -50,7 +51,7 @@ struct Hub {
   // metrics leave them out and they raise no alert.
   std::function<std::vector<Finding>()> setup_findings = {};
   bool stopping = false;
-  GroupAccess access{node};
+  GroupAccess access{node, timers};
   TransferBoard transfers = {};
   // The repeated actions that admin_log.hpp has already logged.
   struct RecentActions {

@@ -3,7 +3,6 @@
 
 #include "base/text/route_text.hpp"
 #include "clients/session/verbs.hpp"
-#include "io/clock.hpp"
 #include "node/publish_intake.hpp"
 
 namespace canopy::clients {
@@ -84,7 +83,7 @@ VerbAction path_verb(Fields& /*parameters*/) {
     const std::string& creator = call.group.creator.empty() ? call.hub.cluster : call.group.creator;
     call.done({index.with_matches(creator, name, [&](const interest::Matches& matches) {
       return describe_path(
-          delivery::choose_path(index, creator, name, matches, false, net::mono_now()), index,
+          delivery::choose_path(index, creator, name, matches, false, call.hub.timers.now()), index,
           matches);
     })});
   };

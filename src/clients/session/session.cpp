@@ -11,7 +11,6 @@
 #include "clients/session/feed.hpp"
 #include "clients/session/feed_merger.hpp"
 #include "clients/session/verbs.hpp"
-#include "io/clock.hpp"
 #include "node/publish_intake.hpp"
 
 namespace canopy::clients {
@@ -45,7 +44,7 @@ void Session::list_as(std::string_view protocol, std::string address,
                       std::function<std::size_t()> unsent_bytes) {
   set_address(std::move(address));
   listing_ = Listing{hub_.sessions, ++hub_.last_client_id, protocol, std::move(unsent_bytes),
-                     net::mono_now()};
+                     hub_.timers.now()};
   hub_.sessions->emplace(listing_->id, this);
 }
 
@@ -63,7 +62,7 @@ json::object Session::describe() const {
           {"address", address_},
           {"token_fingerprint", client().fingerprint()},
           {"name", printable_excerpt(name, name_bytes_max)},
-          {"connected_ms", (net::mono_now() - listing.since) / std::chrono::milliseconds(1)},
+          {"connected_ms", (hub_.timers.now() - listing.since) / std::chrono::milliseconds(1)},
           {"subscriptions", feeds_.size()},
           {"groups", std::move(groups)},
           {"published", published_},

@@ -1,6 +1,5 @@
 // The verbs for `canopy file`: those that fill and read the TransferBoard, and `restriction`.
 #include "clients/session/verbs.hpp"
-#include "io/clock.hpp"
 
 namespace canopy::clients {
 
@@ -30,7 +29,7 @@ VerbAction report_transfer_verb(Fields& parameters) {
     row.details["group"] = named.to_string(call.hub.cluster);
     for (const char* name : {"group", "id", "instance"})
       row.key.append(row.details.at(name).as_string().c_str()).push_back('\n');
-    row.reported_at = net::mono_now();
+    row.reported_at = call.hub.timers.now();
     call.hub.transfers.update(row);
     call.done({json::object()});
   };
@@ -48,7 +47,7 @@ VerbAction restriction_verb(Fields& /*parameters*/) {
 
 VerbAction transfers_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
-    call.done({json::object{{"transfers", call.hub.transfers.describe(net::mono_now())}}});
+    call.done({json::object{{"transfers", call.hub.transfers.describe(call.hub.timers.now())}}});
   };
 }
 

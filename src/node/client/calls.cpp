@@ -39,7 +39,7 @@ std::uint64_t Calls::start(Call call) {
   bytes_ += call.request.body.size();
   const std::uint64_t number = ++last_number_;
   Entry& entry = entries_.emplace(number, Entry{std::move(call)}).first->second;
-  entry.deadline = net::mono_now() + (within.count() == 0 ? call_wait_max : within);
+  entry.deadline = uplink_.now() + (within.count() == 0 ? call_wait_max : within);
   wait(number, entry);
   flush();
   return number;
@@ -79,7 +79,7 @@ void Calls::flush() {
 void Calls::send(std::uint64_t number) {
   Entry& entry = entries_.at(number);
   if (!entry.is_wanted()) return cancel(number);
-  const MonoTime now = net::mono_now();
+  const MonoTime now = uplink_.now();
   const bool has_deadline = entry.request.header.ask().within_ms() != 0;
   if (has_deadline) {
     if (now >= entry.deadline) return finish(number, errc::timed_out);
@@ -144,7 +144,7 @@ void Calls::interrupt(std::uint64_t number) {
   take_out_of_flight(entry);
   entry.answers.clear();
   if (!entry.request.header.has_ask() && !std::exchange(entry.was_interrupted, true))
-    entry.deadline = net::mono_now() + call_wait_max;
+    entry.deadline = uplink_.now() + call_wait_max;
   wait(number, entry);
 }
 

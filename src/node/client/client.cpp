@@ -2,7 +2,6 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
-#include "io/clock.hpp"
 #include "io/log.hpp"
 #include "node/client/connection/reconnecting.hpp"
 #include "overlay/peer/common/shared_content.hpp"
@@ -42,12 +41,12 @@ std::optional<FlowPolicy> flow_of(const JoinOptions& options, FlowPolicy of_node
 
 }  // namespace
 
-Client::Client(boost::asio::io_context& io, NodeOptions options, std::vector<DaemonAddress> daemons,
-               std::shared_ptr<const peer::HostHandle> host, boost::asio::any_io_executor executor,
-               Hooks hooks)
+Client::Client(boost::asio::io_context& io, std::unique_ptr<node::Timer> timer, NodeOptions options,
+               std::vector<DaemonAddress> daemons, std::shared_ptr<const peer::HostHandle> host,
+               boost::asio::any_io_executor executor, Hooks hooks)
     : options_(std::move(options)),
       hooks_(std::move(hooks)),
-      uplink_(io, std::move(daemons),
+      uplink_(io, std::move(timer), std::move(daemons),
               options_.cluster == NodeOptions().cluster ? "" : options_.cluster,
               hooks_.reconnect_pause_max, *this),
       publisher_(uplink_, options_.mailbox_bytes_max),
@@ -84,7 +83,7 @@ void Client::on_online() {
     state_ = NodeState::active;
     starting_->complete({});
   }
-  for (const auto& subscription : std::set(subscriptions_.all)) subscription->subscribe();
+  for (const auto& subscription : auto(subscriptions_.all)) subscription->subscribe();
   rejoining_ = std::ranges::any_of(subscriptions_.all, &RemoteSubscription::is_joining);
   if (!rejoining_) return;
   uplink_.timers().after(rejoin_wait_max, [this] {
@@ -103,7 +102,7 @@ void Client::on_offline(const Failure& reason) {
   saying_goodbye_ = false;
   publisher_.on_offline();
   calls_.on_offline();
-  for (const auto& subscription : std::set(subscriptions_.all)) subscription->on_offline();
+  for (const auto& subscription : auto(subscriptions_.all)) subscription->on_offline();
   stop_if_settled();
 }
 
@@ -130,11 +129,11 @@ void Client::on_round_failed(const Failure& problems, bool is_conclusive) {
 // The uplink keeps trying, because the token file may be replaced. Subscriptions and publishes
 // wait for that as long as the subscriptions can resume without a loss.
 void Client::on_denied(error_code error) {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = uplink_.now();
   denied_since_ = std::min(denied_since_, now);
   const bool may_resume =
       !options_.client.token_file.empty() && now - denied_since_ < token_wait_max;
-  for (const auto& subscription : std::set(subscriptions_.all))
+  for (const auto& subscription : auto(subscriptions_.all))
     if (!may_resume || !subscription->has_joined()) subscription->end(error);
   calls_.fail_all(error);
   if (!may_resume) publisher_.fail_all(error);
@@ -159,7 +158,7 @@ void Client::stop(Done<> done) {
   uplink_.timers().after(options_.departure_time_max, [this] { close(errc::timed_out); });
   calls_.fail_requests(errc::shutting_down);
   publisher_.drop_cancelled();
-  for (const auto& subscription : std::set(subscriptions_.all)) subscription->stop();
+  for (const auto& subscription : auto(subscriptions_.all)) subscription->stop();
   stop_if_settled();
 }
 
@@ -185,8 +184,7 @@ void Client::close(error_code outcome) {
   uplink_.stop();
   publisher_.on_offline();
   publisher_.close();
-  for (const auto& subscription : std::set(subscriptions_.all))
-    subscription->end(errc::shutting_down);
+  for (const auto& subscription : auto(subscriptions_.all)) subscription->end(errc::shutting_down);
   calls_.fail_all(errc::shutting_down);
   publisher_.fail_all(errc::shutting_down);
   if (starting_) starting_->fail(errc::shutting_down);

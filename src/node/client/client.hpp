@@ -25,9 +25,10 @@ class Client final : private Uplink::Events {
     Duration answer_time_max = std::chrono::seconds(90);
   };
 
-  Client(boost::asio::io_context& io, NodeOptions options, std::vector<DaemonAddress> daemons,
-         std::shared_ptr<const peer::HostHandle> host, boost::asio::any_io_executor executor,
-         Hooks hooks);
+  // The timer is the client's only clock.
+  Client(boost::asio::io_context& io, std::unique_ptr<node::Timer> timer, NodeOptions options,
+         std::vector<DaemonAddress> daemons, std::shared_ptr<const peer::HostHandle> host,
+         boost::asio::any_io_executor executor, Hooks hooks);
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;

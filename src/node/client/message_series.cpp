@@ -1,6 +1,5 @@
 #include "node/client/message_series.hpp"
 
-#include "io/clock.hpp"
 #include "node/client/connection/reconnecting.hpp"
 
 namespace canopy::client {
@@ -51,7 +50,7 @@ void MessageSeries::add(const wire::Batch& batch) {
   added_ += batch.count;
   if (stopped_ || retry_delay_ || awaits_comparison() || backlog_.has_waiting())
     return backlog_.hold(number, batch);
-  if (is_idle()) refusals_end_at_ = net::mono_now() + terms_.refusal_time_max;
+  if (is_idle()) refusals_end_at_ = client_.uplink().now() + terms_.refusal_time_max;
   throttled_ = false;
   send(number, batch);
 }
@@ -60,14 +59,14 @@ void MessageSeries::send(std::uint64_t number, const wire::Batch& batch) {
   backlog_.sent(number, batch);
   Publication publication = terms_.publication;
   publication.first_number = number;
-  publication.done =
-      std::make_shared<Flight>(weak_from_this(), number,
-                               window_.sent(batch, backlog_.messages_in_flight(), net::mono_now()));
+  publication.done = std::make_shared<Flight>(
+      weak_from_this(), number,
+      window_.sent(batch, backlog_.messages_in_flight(), client_.uplink().now()));
   client_.publish(std::move(publication), batch);
 }
 
 void MessageSeries::on_outcome(Flight& flight, node::BatchOutcome& outcome) {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = client_.uplink().now();
   flight.unanswered -= outcome.count;
   if (flight.unanswered == 0) window_.answered(flight.ticket, now);
   // After a reconnection, the subscribers may still be on their way back too.
@@ -111,7 +110,7 @@ void MessageSeries::settle(const Flight& flight, std::uint64_t number,
 
 void MessageSeries::note_progress() {
   subscribers_due_ = never;
-  refusals_end_at_ = net::mono_now() + terms_.refusal_time_max;
+  refusals_end_at_ = client_.uplink().now() + terms_.refusal_time_max;
 }
 
 // Returns false if the failure is final.
@@ -120,7 +119,7 @@ bool MessageSeries::plan_retry(error_code error) {
     case errc::chain_broken: return retry_delay_.has_value();
     case errc::limit:
     case errc::queue_full:
-      if (net::mono_now() >= refusals_end_at_) return false;
+      if (client_.uplink().now() >= refusals_end_at_) return false;
       if (!retry_delay_) window_.throttle();
       throttled_ = true;
       break;
@@ -139,7 +138,7 @@ bool MessageSeries::plan_retry(error_code error) {
 
 bool MessageSeries::awaits_subscribers(error_code error) {
   if (!terms_.subscriber_wait || (subscribers_due_ == never && !had_recipient_)) return false;
-  const MonoTime now = net::mono_now();
+  const MonoTime now = client_.uplink().now();
   if (subscribers_due_ == never) {
     subscribers_due_ = now + *terms_.subscriber_wait;
     if (terms_.publication.to_one && error != errc::no_such_group && outlives_subscribers())

@@ -61,7 +61,7 @@ void Publisher::publish(Publication terms, const wire::Batch& batch) {
   // The daemon lets a chain of anycasts wait for as long as its earlier messages are being taken.
   if (open.to_one && open.options.chain == 0) {
     const std::chrono::milliseconds within(control::to_ms(open.options.members_time));
-    open.deadline = net::mono_now() + (within.count() == 0 ? anycast_wait_max : within);
+    open.deadline = uplink_.now() + (within.count() == 0 ? anycast_wait_max : within);
     open.timer = uplink_.timers().at(open.deadline, [this, number] { expire(number); });
   }
   pipeline_.hold(number, batch);
@@ -77,7 +77,7 @@ void Publisher::expire(std::uint64_t number) {
 
 // The search takes long, so one that has failed is not repeated at once.
 void Publisher::make_room() {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = uplink_.now();
   if (now < next_search_at_) return;
   drop_cancelled();
   if (bytes_ >= bytes_max_) next_search_at_ = now + search_interval;
@@ -132,7 +132,7 @@ bool Publisher::goes_singly(const Open& open) {
 
 // For a full lane. If it has not, flush() runs again when it may have.
 bool Publisher::has_stalled(const Lane& lane) {
-  if (net::mono_now() >= lane.answered_at + stall_time) return true;
+  if (uplink_.now() >= lane.answered_at + stall_time) return true;
   if (std::exchange(watches_stall_, true)) return false;
   uplink_.timers().at(lane.answered_at + stall_time, [this] {
     watches_stall_ = false;
@@ -167,7 +167,7 @@ void Publisher::send_wanted(std::uint64_t number, const wire::Batch& batch) {
 }
 
 void Publisher::send(std::uint64_t number, const wire::Batch& batch) {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = uplink_.now();
   const Open& open = find(number)->second;
   const auto lane = lanes_.try_emplace(name_of(open, batch), Lane{lane_window(open), now}).first;
   const Sent sent{pipeline_.start(number, batch, now), lane,
@@ -203,7 +203,7 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
   if (open.deadline != never && out.members_time_ms() != 0)
     out.set_members_time_ms(std::max(
         1U, control::to_ms(
-                std::chrono::ceil<std::chrono::milliseconds>(open.deadline - net::mono_now()))));
+                std::chrono::ceil<std::chrono::milliseconds>(open.deadline - uplink_.now()))));
   out.set_to_one(open.to_one);
   out.set_wait_for_member(open.wait_for_member);
   if (!options.token.empty()) out.set_token(options.token);
@@ -240,7 +240,7 @@ void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answe
     if (!outcome.failure->not_started()) note_unconfirmed(outcome.number, outcome.count);
     return true;
   };
-  const MonoTime now = net::mono_now();
+  const MonoTime now = uplink_.now();
   pipeline_.on_answer(sent.flight, answer.header, more, now, retries,
                       std::bind_front(&Publisher::on_outcome, this));
   if (more) return;
@@ -290,14 +290,14 @@ void Publisher::break_chain(std::uint64_t chain, std::uint64_t number) {
 void Publisher::on_offline() {
   paused_ = true;
   pipeline_.on_disconnected(std::bind_front(&Publisher::note_unconfirmed, this));
-  offline_since_ = std::min(offline_since_, net::mono_now());
+  offline_since_ = std::min(offline_since_, uplink_.now());
   for (auto& [name, lane] : lanes_) restore_overtaken(lane);
   lanes_.clear();
 }
 
 void Publisher::resume() {
   if (offline_since_ != never) {
-    const MonoTime now = net::mono_now();
+    const MonoTime now = uplink_.now();
     const Duration outage = now - std::exchange(offline_since_, never);
     resumes_at_ = now + std::min(2 * outage, others_pause_max) + others_rejoin_time;
     uplink_.timers().at(resumes_at_, [this, due = resumes_at_] {

@@ -1,7 +1,6 @@
 #include "node/client/remote_subscription.hpp"
 
 #include "base/error_text.hpp"
-#include "io/clock.hpp"
 #include "node/client/connection/reconnecting.hpp"
 #include "node/client/join_terms.hpp"
 #include "node/client/verb_results.hpp"
@@ -32,6 +31,11 @@ void release_consumer_when_finished(Uplink& uplink, std::uint64_t join,
 }
 
 }  // namespace
+
+bool ByAge::operator()(const std::shared_ptr<RemoteSubscription>& a,
+                       const std::shared_ptr<RemoteSubscription>& b) const {
+  return a->number_ < b->number_;
+}
 
 template <class Member>
 auto RemoteSubscription::weakly(Member member) {
@@ -118,7 +122,7 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
   // A daemon that does not continue the cursor ends it.
   if (queue_ && options_.cursor)
     queue_->skip_to(
-        {}, mark() ? mark() : wire::CursorMark{wire::CursorMark::begins, 0, net::wall_now()});
+        {}, mark() ? mark() : wire::CursorMark{wire::CursorMark::begins, 0, uplink_.wall_now()});
   if (queue_ && terms_.rejoined) terms_.rejoined(mode_of(answer.joined().mode()));
   if (queue_) return;
   if (options_.until_end && !options_.until)

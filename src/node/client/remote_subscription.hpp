@@ -16,13 +16,20 @@ namespace canopy::client {
 
 class RemoteSubscription;
 
+// Subscriptions rejoin and end in the order in which they were made.
+struct ByAge {
+  bool operator()(const std::shared_ptr<RemoteSubscription>& a,
+                  const std::shared_ptr<RemoteSubscription>& b) const;
+};
+
 // What a client's subscriptions share.
 struct SubscriptionContext {
   Uplink& uplink;
   Publisher& publisher;
   std::shared_ptr<const peer::HostHandle> host;
   boost::asio::any_io_executor executor;
-  std::set<std::shared_ptr<RemoteSubscription>> all = {};  // each removes itself
+  std::set<std::shared_ptr<RemoteSubscription>, ByAge> all = {};  // each removes itself
+  std::uint64_t created = 0;
 };
 
 class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscription> {
@@ -42,6 +49,7 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   void end(error_code reason, const StreamPosition& reached = {});
 
  private:
+  friend struct ByAge;
   using Jobs = std::vector<FeedQueue::Delivery>;
   using State = ResumingJoin::State;
 
@@ -90,6 +98,7 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   void end_if_due();
 
   SubscriptionContext& context_;
+  const std::uint64_t number_ = ++context_.created;
   Uplink& uplink_;
   const JoinOptions options_;
   const SubscriberTerms terms_;

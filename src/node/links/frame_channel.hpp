@@ -19,6 +19,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "base/time.hpp"
+#include "node/links/channel.hpp"
 #include "node/links/frame_stream.hpp"
 
 namespace canopy::net {
@@ -29,39 +30,16 @@ struct ChannelOptions {
   Duration finish_time_max = std::chrono::seconds(2);     // for finish()
 };
 
-struct ChannelHandlers {
-  // A frame has come; its header is valid during the call only.
-  std::function<void(const wire::Frame& frame)> frame{};
-
-  // After a send() that returned false: half of the queue is free again.
-  std::function<void()> writable{};
-
-  // The last call of all, unless close() was called: the other side is gone.
-  std::function<void(std::string_view reason)> closed{};
-};
-
-class FrameChannel final : public FrameStream {
+class FrameChannel final : public FrameStream, public Channel {
  public:
   FrameChannel(Socket socket, std::shared_ptr<StreamPool> pool, ChannelOptions options);
 
-  // Frames are handed over from now on, never inside this call.
-  void start(ChannelHandlers handlers);
-
-  // Queues a frame. False: no room, the frame is not queued; wait for
-  // `writable`, or drop it. A frame larger than the whole queue has room when
-  // the queue is empty. After close() frames are dropped, and it says true.
-  bool send(wire::EncodedFrame frame);
-
-  // Bytes queued and not yet given to the socket.
-  std::size_t queued_bytes() const noexcept { return queued_bytes_; }
-
-  // Writes what is queued, then closes; within finish_time_max or at once
-  // when the other side goes. Input is dropped from now on; no handler is
-  // called any more.
-  void finish();
-
-  // Closes at once. No handler is called any more.
-  void close();
+  void start(ChannelHandlers handlers) override;
+  void set_reading(bool reading) override { reading ? resume_reading() : pause_reading(); }
+  bool send(wire::EncodedFrame frame) override;
+  std::size_t queued_bytes() const override { return queued_bytes_; }
+  void finish() override;
+  void close() override;
 
  private:
   void on_frame(const wire::Frame& frame) override;

@@ -118,9 +118,10 @@ class ControlServerTest : public testing::Test {
   }
 
   void serve(ControlLimits limits = {}) {
-    hub.emplace(clients::Hub{*node, "canopy", wire::default_max_payload});
+    hub.emplace(clients::Hub{*node, timers, "canopy", wire::default_max_payload});
     server.emplace(
-        io, *hub, folder_ + "/control.sock", [this] { ++shutdowns; }, limits);
+        io, *hub, [this] { ++shutdowns; }, limits);
+    server->listen(folder_ + "/control.sock");
   }
 
   // Nobody could come in by HTTP.
@@ -221,6 +222,7 @@ class ControlServerTest : public testing::Test {
   const std::string folder_ = scratch_.path();
   std::shared_ptr<spdlog::logger> logger_before_;
   asio::io_context io;
+  TimerQueue timers{io};
   std::optional<Node> node;
   std::optional<Gateway> gateway;
   std::optional<clients::Hub> hub;

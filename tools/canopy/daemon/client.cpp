@@ -45,7 +45,8 @@ void throw_if_failure(const control::AnswerEnvelope& answer) {
 // command limits its own wait for an answer.
 Client::Client(std::vector<DaemonAddress> daemons, Duration window)
     : window_(window),
-      library_(io_, options_for(daemons), daemons, host_on(io_), io_.get_executor(),
+      library_(io_, std::make_unique<node::BootTimer>(io_), options_for(daemons), daemons,
+               host_on(io_), io_.get_executor(),
                {.owner = this,
                 .reconnect_pause_max = client::reconnect_interval,
                 .answer_time_max = std::chrono::years(1)}) {

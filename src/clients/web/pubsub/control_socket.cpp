@@ -18,7 +18,7 @@ constexpr std::size_t control_message_bytes_max = std::size_t{1} << 20;
 constexpr auto control_silence_max = 3 * heartbeat_interval;
 
 class ControlSocket final : public net::Protocol,
-                            public node::ControlChannel,
+                            public net::Channel,
                             public std::enable_shared_from_this<ControlSocket> {
  public:
   ControlSocket(WebContext& context, std::shared_ptr<Connection> connection, Client client)
@@ -46,7 +46,7 @@ class ControlSocket final : public net::Protocol,
     handlers_ = std::make_shared<net::ChannelHandlers>(std::move(handlers));
   }
 
-  bool send(const wire::EncodedFrame& frame) override {
+  bool send(wire::EncodedFrame frame) override {
     if (!connection_->is_open()) return true;
     if (connection_->congested()) {
       if (!std::exchange(refused_, true))

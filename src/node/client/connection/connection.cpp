@@ -39,18 +39,19 @@ bool is_event(const control::AnswerEnvelope& answer) {
 
 }  // namespace
 
-Connection::Connection(boost::asio::io_context& io, DaemonAddress address,
+Connection::Connection(boost::asio::io_context& io, node::TimerQueue& timers,
                        std::function<void()> observer)
-    : io_(io), address_(std::move(address)), observer_(std::move(observer)), opening_timer_(io) {}
+    : io_(io), timers_(timers), observer_(std::move(observer)) {}
 
 Connection::~Connection() {
+  timers_.cancel(opening_timer_);
   if (channel_) channel_->close();
 }
 
 void Connection::disconnect() {
   if (channel_) channel_->close();
   opening_.reset();
-  opening_timer_.cancel();
+  timers_.cancel(opening_timer_);
   tunnel_.reset();
   handlers_.clear();
   outbox_.clear();
@@ -61,7 +62,27 @@ void Connection::disconnect() {
 void Connection::open(Opened opened) {
   disconnect();
   opening_ = std::make_shared<Opened>(std::move(opened));
+  if (address_.connect) return open_channel();
   address_.server ? open_tunnel() : open_socket();
+}
+
+void Connection::limit_opening_time() {
+  timers_.cancel(opening_timer_);
+  opening_timer_ = timers_.after(address_.connect_time_max, [this] {
+    finish_opening(Failure(fmt::format("cannot connect to {}: no answer in time", address_.name),
+                           static_cast<unsigned>(errc::timed_out)));
+  });
+}
+
+void Connection::open_channel() {
+  limit_opening_time();
+  const std::weak_ptr attempt = opening_;
+  address_.connect(address_, [this, attempt](std::shared_ptr<net::Channel> channel) {
+    if (attempt.expired()) return;
+    if (!channel) return finish_opening(Failure("no daemon answers at " + address_.name));
+    channel_ = std::move(channel);
+    finish_opening(std::nullopt);
+  });
 }
 
 void Connection::open_socket() {
@@ -78,12 +99,7 @@ void Connection::open_socket() {
 
 void Connection::open_tunnel() {
   const std::weak_ptr attempt = opening_;
-  opening_timer_.expires_after(address_.connect_time_max);
-  opening_timer_.async_wait([this, attempt](boost::system::error_code error) {
-    if (error || attempt.expired()) return;
-    finish_opening(Failure(fmt::format("cannot connect to {}: no answer in time", address_.name),
-                           static_cast<unsigned>(errc::timed_out)));
-  });
+  limit_opening_time();
   try {
     std::array<int, 2> ends{};
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
@@ -121,7 +137,7 @@ void Connection::on_tunnel(const std::optional<Failure>& problem) {
 
 void Connection::finish_opening(const std::optional<Failure>& problem) {
   const Opened opened = std::move(*std::exchange(opening_, nullptr));
-  opening_timer_.cancel();
+  timers_.cancel(opening_timer_);
   if (problem) {
     disconnect();
     return opened(problem);

@@ -10,8 +10,8 @@
 #include <string>
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
+#include "io/timer_queue.hpp"
 #include "node/client/connection/tunnel.hpp"
 #include "node/links/frame_channel.hpp"
 #include "overlay/wire/control_codec.hpp"
@@ -20,9 +20,14 @@
 namespace canopy::client {
 
 struct DaemonAddress {
+  // It gets the channel, or null if the daemon refuses the connection.
+  using Connected = std::function<void(std::shared_ptr<net::Channel>)>;
+
   std::string name;  // the socket's path, or the server's URL
   std::optional<ServerAddress> server = {};
   Duration connect_time_max = std::chrono::seconds(5);
+  // If it is set, it replaces the sockets. It answers later on the client's loop, or never.
+  std::function<void(const DaemonAddress&, Connected)> connect = {};
 };
 
 class Connection {
@@ -31,7 +36,7 @@ class Connection {
   using Opened = std::function<void(const std::optional<Failure>& problem)>;
 
   // `observer` is called after each answer, and when the daemon hangs up.
-  Connection(boost::asio::io_context& io, DaemonAddress address,
+  Connection(boost::asio::io_context& io, node::TimerQueue& timers,
              std::function<void()> observer = {});
   ~Connection();
   Connection(const Connection&) = delete;
@@ -66,6 +71,8 @@ class Connection {
   Failure hangup() const;
 
  private:
+  void limit_opening_time();
+  void open_channel();
   void open_socket();
   void open_tunnel();
   void on_tunnel(const std::optional<Failure>& problem);
@@ -74,13 +81,14 @@ class Connection {
   void flush();
 
   boost::asio::io_context& io_;
+  node::TimerQueue& timers_;
   DaemonAddress address_;
   const std::function<void()> observer_;
   std::function<void()> on_notice_;
   std::shared_ptr<Opened> opening_;  // the steps of an attempt hold it weakly
-  boost::asio::steady_timer opening_timer_;
+  node::TimerQueue::Entry opening_timer_ = node::TimerQueue::none;
   std::optional<Tunnel> tunnel_;
-  std::shared_ptr<net::FrameChannel> channel_;
+  std::shared_ptr<net::Channel> channel_;
   std::map<std::uint64_t, std::shared_ptr<Handler>> handlers_;  // a handler may remove itself
   std::deque<wire::EncodedFrame> outbox_;
   std::uint64_t next_id_ = 1;

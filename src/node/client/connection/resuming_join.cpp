@@ -1,6 +1,5 @@
 #include "node/client/connection/resuming_join.hpp"
 
-#include "io/clock.hpp"
 #include "node/client/connection/reconnecting.hpp"
 
 namespace canopy::client {
@@ -9,7 +8,7 @@ void ResumingJoin::start() {
   if (state_ != State::waiting || !uplink_.is_online()) return;
   std::optional<control::Join> join = hooks_.request();
   if (!join) return;
-  point_.prepare(*join, net::wall_now());
+  point_.prepare(*join, uplink_.wall_now());
   id_ = uplink_.connection().start(
       control::request(&control::Request::mutable_join, std::move(*join)),
       [this](const control::AnswerEnvelope& answer, bool) { take(answer); });
@@ -30,7 +29,7 @@ void ResumingJoin::cancel() {
 
 void ResumingJoin::take(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
-  const bool may_have_missed = point_.note(header, net::wall_now());
+  const bool may_have_missed = point_.note(header, uplink_.wall_now());
   if (header.has_failure() && hooks_.retries(header.failure())) {
     uplink_.timers().cancel(retry_);
     if (!uplink_.note_shutdown(header.failure()))

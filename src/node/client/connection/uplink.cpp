@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "io/clock.hpp"
 #include "node/client/connection/reconnecting.hpp"
 
 namespace canopy::client {
@@ -21,14 +20,15 @@ constexpr std::chrono::seconds probe_round_pause{5};
 
 }  // namespace
 
-Uplink::Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, std::string cluster,
+Uplink::Uplink(boost::asio::io_context& io, std::unique_ptr<node::Timer> timer,
+               std::vector<DaemonAddress> daemons, std::string cluster,
                std::chrono::milliseconds pause_max, Events& events)
     : daemons_(std::move(daemons)),
       cluster_(std::move(cluster)),
       events_(events),
-      timers_(io),
-      connection_(io, {}, [this] { observe(); }),
-      probe_(io, {}),
+      timers_(std::move(timer)),
+      connection_(io, timers_, [this] { observe(); }),
+      probe_(io, timers_),
       pauses_(reconnect_interval, pause_max) {
   for (DaemonAddress& daemon : daemons_)
     if (daemon.server && daemon.server->silence_timeout == Duration::zero())
@@ -176,7 +176,7 @@ void Uplink::observe() {
 
 // The notices repeat, so they also drive the retries and end a probe that gets no answer.
 void Uplink::probe_next() {
-  const MonoTime now = net::mono_now();
+  const MonoTime now = timers_.now();
   if (!is_online() || now < next_probe_at_) return;
   probe_.disconnect();
   probed_ = successor(probed_);

@@ -30,7 +30,8 @@ class Uplink {
 
   // Without a `cluster`, that of the first daemon applies. The pauses between
   // rounds of attempts grow up to `pause_max`.
-  Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, std::string cluster,
+  Uplink(boost::asio::io_context& io, std::unique_ptr<node::Timer> timer,
+         std::vector<DaemonAddress> daemons, std::string cluster,
          std::chrono::milliseconds pause_max, Events& events);
 
   void start();
@@ -51,6 +52,8 @@ class Uplink {
   Connection& connection() noexcept { return connection_; }
   void report(control::Progress progress);
   node::TimerQueue& timers() noexcept { return timers_; }
+  MonoTime now() const { return timers_.now(); }
+  WallTime wall_now() const { return timers_.wall_now(); }
   const std::vector<DaemonAddress>& daemons() const noexcept { return daemons_; }
   // Of the latest daemon.
   const control::Greeting& daemon() const noexcept { return daemon_; }
