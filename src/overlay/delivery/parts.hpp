@@ -94,6 +94,7 @@ class Parts {
   bool add_member(const Id& group, const wire::GroupName& name, bool counted,
                   interest::Advertiser::Done done);
   void remove_member(const Id& group) { advertiser_.remove_member(group); }
+  void await_member(const Id& group) { advertiser_.await_member(group); }
   // Calls `done` when publishers know that this member's group was created.
   void list_created(const Id& group, interest::Advertiser::Done done) {
     advertiser_.list_created(group);

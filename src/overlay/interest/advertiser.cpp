@@ -182,6 +182,14 @@ void Advertiser::remove_member(const Id& id) {
   update_entry(id);
 }
 
+void Advertiser::await_member(const Id& id) {
+  const auto found = groups_.find(id);
+  if (found == groups_.end() || found->second.announced == 0) return;
+  const bool is_awaited = found->second.awaited_until != MonoTime();
+  found->second.awaited_until = host_.env.wake_after(host_.config.outage_max());
+  if (!is_awaited) awaited_.emplace(found->second.awaited_until, id);
+}
+
 void Advertiser::add_flag(const Id& id, std::uint32_t flag) {
   const auto found = groups_.find(id);
   if (found == groups_.end() || (found->second.announced & name_flag::created) != 0) return;
@@ -237,6 +245,7 @@ bool Advertiser::update_entry(const Id& id, bool repeat, bool needed) {
 
   Group& group = found->second;
   std::uint32_t flags = group.defined | (group.member ? name_flag::member : 0);
+  if (group.awaited_until != MonoTime()) flags |= name_flag::awaited;
   if (state) flags |= name_flag::known;
   if (state && (state->created || state->deleted())) flags |= name_flag::created;
   if (state && state->deleted()) flags |= name_flag::deleted;
@@ -408,6 +417,20 @@ void Advertiser::depart() {
   changes_.depart();
 }
 
+void Advertiser::end_waits(MonoTime now) {
+  while (!awaited_.empty() && awaited_.begin()->first <= now) {
+    const Id id = awaited_.extract(awaited_.begin()).mapped();
+    MonoTime& until = groups_.at(id).awaited_until;
+    if (until > now) {
+      awaited_.emplace(until, id);
+    } else {
+      until = {};
+      update_entry(id);
+    }
+  }
+  if (!awaited_.empty()) host_.env.wake_at(awaited_.begin()->first);
+}
+
 void Advertiser::tick() {
   const MonoTime now = host_.env.now();
   for (; !away_.empty() && away_.front().first <= now; away_.pop_front())
@@ -424,6 +447,7 @@ void Advertiser::tick() {
     group->second.defined = 0;
     update_entry(definitions_.front().second);
   }
+  end_waits(now);
   changes_.tick();
   check_members_for_waivers();
   host_.env.wake_at(

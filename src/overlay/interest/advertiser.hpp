@@ -60,6 +60,10 @@ class Advertiser final : public Changes::Owner {
   // subscription needs positions. Call this function again when that changes.
   bool add_member(const Id& group, const wire::GroupName& name, bool counted);
   void remove_member(const Id& group);
+  // A subscriber has ended, and may resume. The group's entry, if it has one, stays for the length
+  // of an outage. The root's entry is not enough, because a new root lacks one until it has the
+  // table.
+  void await_member(const Id& group);
   // Tells publishers that a subscription continues an earlier one, so that they send it the loss
   // reports that the earlier one may have missed.
   void resume_member(const Id& group) { add_flag(group, name_flag::resumed); }
@@ -103,6 +107,7 @@ class Advertiser final : public Changes::Owner {
     MonoTime defined_until = {};
     MonoTime member_since = {};
     std::uint32_t added_flags = 0;  // This holds name_flag::resumed and name_flag::overtaken.
+    MonoTime awaited_until = {};    // See await_member().
     bool counted = true;            // A subscription of this member needs positions.
   };
   struct Log {
@@ -122,6 +127,7 @@ class Advertiser final : public Changes::Owner {
   void add_flag(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   void activate(std::uint64_t id);
+  void end_waits(MonoTime now);
   void on_answered(std::uint64_t id) override { activate(id); }
 
   const Host& host_;
@@ -144,6 +150,7 @@ class Advertiser final : public Changes::Owner {
   UnannouncedGroups unannounced_;
   std::vector<Id> changed_states_;  // The next tick updates the entries of these groups.
   std::deque<std::pair<MonoTime, Id>> definitions_;  // These are sorted by Group::defined_until.
+  std::multimap<MonoTime, Id> awaited_;              // It has each such group once.
   // The announced groups that nobody has created and whose state this peer holds, by name hash.
   std::map<std::uint64_t, Id> rooted_;
   PendingWaivers waivers_;

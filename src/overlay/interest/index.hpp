@@ -54,6 +54,7 @@ inline constexpr std::uint32_t waived = 128;    // The root has retired all posi
 inline constexpr std::uint32_t counting = 256;  // The root counts for a subscriber that has left.
 inline constexpr std::uint32_t no_inbox = 512;  // The name is no inbox.
 inline constexpr std::uint32_t deleted = 1024;  // The group has been deleted.
+inline constexpr std::uint32_t awaited = 2048;  // The owner's subscriber has left, and may resume.
 
 constexpr bool needs_positions(std::uint32_t flags) noexcept {
   return (flags & (member | uncounted)) == member;

@@ -35,6 +35,21 @@ TEST_F(MovedSubscribers, AWorkerThatMovesJustBeforeAPartitionHealsIsTold) {
   expect_told(subscriber);
 }
 
+// The pattern makes publishers skip every group that the interest table does not list.
+TEST_F(MovedSubscribers, AMemberMissesNothingIfItsGroupGetsANewRootWhileItIsAway) {
+  start(5);
+  join(3, "news.*");
+  VirtualSubscriber& subscriber = join(1, "news.x", {.resumes = true});
+  cluster->run_for(2s);
+  subscriber.leave();
+  cluster->run_for(100ms);
+  cluster->add_peer({.place = {100, 0}, .id = PeerCluster::id_of("news.x")});
+  for (int count = 0; count < 500; ++count, cluster->run_for(2ms)) cluster->send(0, {"news.x"});
+  move(subscriber, 2);
+  cluster->run_for(5s);
+  expect_all_in_order(subscriber);
+}
+
 TEST_F(MovedSubscribers, APatternThatWasUnknownForAMomentIsTold) {
   start(4);
   join(3, "news.x");

@@ -455,7 +455,7 @@ void Memberships::presence(const Id& id, const Presence& presence) {
 void Memberships::ended(const Id& id, const std::shared_ptr<State>& subscription) {
   const auto [group, found] = find(id, subscription);
   if (!found) return;
-  note_end(*found);
+  if (note_end(*found) && found->takes_marks) interest_.await_member(id);
   group->subscriptions.erase(group->subscriptions.begin() + (found - group->subscriptions.data()));
   --subscriptions_;
   if (group->route) group->route->followers_changed();
