@@ -21,7 +21,7 @@ canopy_library(node FOLDERS node node/disk node/bootstrap node/diagnostics
 
 canopy_library(clients FOLDERS clients/options clients/session clients/control DEPENDS node)
 canopy_library(daemon FOLDERS daemon DEPENDS clients)
-canopy_library(sim FOLDERS sim/* DEPENDS scribe)
+canopy_library(sim FOLDERS sim/* DEPENDS clients)
 
 # The simulator compiles the logic of durable logs itself, so that it needs no storage library and
 # is the same in a build for groups only. No program may link it together with the gateway.
@@ -60,13 +60,18 @@ if(CANOPY_QUICK_BUILD)
   target_link_libraries(canopy_simulation_optimised PUBLIC canopy_scribe)
   # As one unit, it would need too much memory.
   set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 120)
+  # The tests need that copy anyway, so they save compiling the plain one.
+  if(CANOPY_OPTIMISE_OVERLAY)
+    set_target_properties(canopy_overlay_plain PROPERTIES SOURCES ${CANOPY_EMPTY_SOURCE})
+    target_link_libraries(canopy_overlay_plain PUBLIC canopy_simulation_optimised)
+  endif()
 endif()
 
-# Asio's headers refer to symbols of canopy_io, which the simulator does not link.
+# Asio's headers refer to symbols of canopy_io, which the overlay does not link.
 canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_proto canopy_wire canopy_pastry
-  canopy_scribe canopy_sim)
+  canopy_scribe)
 canopy_reuse_precompiled(canopy_asio_headers canopy_io canopy_links canopy_files
-  canopy_node canopy_clients canopy_daemon canopy_connection canopy_client)
+  canopy_node canopy_clients canopy_daemon canopy_connection canopy_client canopy_sim)
 
 canopy_optimise(canopy_sim canopy_simulation_optimised)
 

@@ -33,8 +33,8 @@ SUBFOLDERS = {
     "node/client": ["connection"],
     "node/links": ["tls"],
     "node": ["disk", "bootstrap", "diagnostics"],
-    "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments",
-            "failures"],
+    "sim": ["topology", "engine", "model", "check", "cluster", "clients", "scenario", "fuzz",
+            "experiments", "failures"],
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.

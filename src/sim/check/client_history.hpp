@@ -35,8 +35,10 @@ struct SentRecord {
   bool waits = true;  // for a member that has room
   std::uint64_t sender = 0;
   std::string token = {};
+  std::size_t client = 0;  // that has sent it, from 1; 0 for an application that embeds the peer
   MonoTime completed_at = never;
   unsigned completions = 0;
+  bool may_repeat = false;  // its client has lost the daemon that had it, and has said so
   boost::system::error_code error = {};
   std::uint64_t stored_at = 0;              // its position in a log
   std::vector<NodeIndex> answered_by = {};  // the root, the member that took it, or the responders
@@ -48,6 +50,7 @@ struct ReceivedRecord {
   std::size_t number = 0;
   MonoTime at = {};
   StreamPosition position = {};
+  NodeIndex node = 0;  // the subscriber's at that time
 };
 
 // A Lost or a Gap event.
@@ -73,6 +76,8 @@ struct SubscriberRecord {
   bool is_live_only = false;  // its subscription has had another mode than durable
   bool has_resumed = false;
   bool has_positions = true;
+  bool is_client = false;  // of a daemon, whose crash it survives
+  bool is_remote = false;  // a client that lacks its daemon's rights
   MonoTime asked_at = {};
   MonoTime joined_at = never;
   MonoTime ended_at = never;
@@ -101,6 +106,8 @@ struct ClientHistory {
   std::vector<SentRecord> sent;
   std::deque<SubscriberRecord> subscribers;
   std::vector<FaultRecord> faults;
+  std::map<std::size_t, MonoTime> clients_ended;  // by a stop or a crash
+  std::vector<MonoTime> client_crashes;
   std::uint64_t work_counted_lost = 0;  // work.discarded and work.unassigned of all processes
 };
 

@@ -79,6 +79,12 @@ class GuaranteeChecker {
     return sent.completions == 0 ? never : sent.completed_at + transit_max;
   }
 
+  // Whether its client began to stop, or crashed, before the call had completed.
+  bool is_abandoned(const SentRecord& sent) const {
+    const auto end = history_.clients_ended.find(sent.client);
+    return end != history_.clients_ended.end() && end->second <= sent.completed_at;
+  }
+
   bool is_calm(const SentRecord& sent) const { return !has_failure(sent.sent_at, due(sent)); }
 
   // When the failures that concern the message have been repaired.
@@ -138,7 +144,7 @@ class GuaranteeChecker {
 
   bool is_admitted(const SubscriberRecord& one, const std::string& name) const {
     const std::set<NodeIndex>& admitted = group(name).admitted;
-    return admitted.empty() || admitted.contains(one.node);
+    return admitted.empty() || (admitted.contains(one.node) && !one.is_remote);
   }
 
   bool wants(const SubscriberRecord& one, const SentRecord& sent) const {
@@ -282,15 +288,22 @@ class GuaranteeChecker {
     }
   }
 
-  // delivery.md: so may a job that is in transit when a stopping peer passes its work on.
+  // delivery.md: so may a job that is in transit when a stopping peer passes its work on, and one
+  // whose worker has crashed.
   bool may_run_twice(const SentRecord& sent, MonoTime until) const {
-    return has_failure(sent.sent_at, until) || has(FaultKind::stop, sent.sent_at, until);
+    const auto is_meanwhile = [&](MonoTime time) { return sent.sent_at <= time && time <= until; };
+    return sent.may_repeat || has_failure(sent.sent_at, until) ||
+           has(FaultKind::stop, sent.sent_at, until) ||
+           std::ranges::any_of(history_.client_crashes, is_meanwhile);
   }
 
   void check_lost_job(const Team& team, const SubscriberRecord& longest, const SentRecord& sent,
                       std::vector<LossRecord>& reports) {
     const auto died_with_it = [&](const SubscriberRecord* one) {
-      return one->died_with.contains(number_of(sent));
+      // A client that comes back warns of the jobs that its daemon held.
+      const bool never_returned = one->is_client && one->ended_at != never &&
+                                  has(FaultKind::kill, sent.sent_at, one->ended_at, one->node);
+      return never_returned || one->died_with.contains(number_of(sent));
     };
     // workers.md: a crash loses the jobs that a peer is handing back too.
     const auto died_handing_back = [&](const SubscriberRecord* one) {
@@ -298,6 +311,10 @@ class GuaranteeChecker {
       const bool stopped = has(FaultKind::stop, one->ended_at, one->ended_at, one->node);
       return has(FaultKind::kill, one->ended_at + Duration(1), one->ended_at + failure_aftermath,
                  stopped ? no_node : one->node);
+    };
+    // A client's worker that may drop jobs can end before its daemon's report has reached it.
+    const auto left_reports_unread = [&](const SubscriberRecord* one) {
+      return one->is_client && one->may_drop && one->ended_at != never && wants(*one, sent);
     };
     // failures.md: so are the jobs that a publisher's peer keeps for a worker that was away.
     const bool died_waiting =
@@ -317,6 +334,8 @@ class GuaranteeChecker {
     } else if (counted_by_peers_ != 0 && has_failure(sent.sent_at, never)) {
       --counted_by_peers_;
       ++tally_.counted;
+    } else if (std::ranges::any_of(team, left_reports_unread)) {
+      ++tally_.not_judged;
     } else {
       find(longest, "and its fellows were not told that they lack " + describe(sent));
     }
@@ -325,13 +344,13 @@ class GuaranteeChecker {
   void check_requests(const Team& team) {
     std::map<std::size_t, std::multiset<NodeIndex>> takers;
     for (const SubscriberRecord* one : team)
-      for (const ReceivedRecord& got : one->received) takers[got.number].insert(one->node);
+      for (const ReceivedRecord& got : one->received) takers[got.number].insert(got.node);
     for (const SentRecord& sent : history_.sent) {
       if (sent.kind < SendKind::request || sent.name != team.front()->name) continue;
       const std::multiset<NodeIndex>& nodes = takers[number_of(sent)];
       for (const NodeIndex node : sent.answered_by)
         if (!nodes.contains(node)) find(describe(sent) + " has a reply from a peer that lacks it");
-      if (may_run_twice(sent, due(sent))) continue;
+      if (may_run_twice(sent, due(sent)) || is_abandoned(sent)) continue;
       if (sent.kind == SendKind::request) {
         const bool declined = std::ranges::any_of(team, [&](const SubscriberRecord* one) {
           return nodes.contains(one->node) && sent.sent_at <= one->ended_at &&
@@ -341,8 +360,8 @@ class GuaranteeChecker {
         continue;
       }
       for (const SubscriberRecord* one : team) {
-        if (one->responds && !one->is_slow && wants(*one, sent) && one->ended_at > due(sent) &&
-            std::ranges::count(sent.answered_by, one->node) == 0)
+        if (one->responds && !one->is_slow && !one->has_resumed && wants(*one, sent) &&
+            one->ended_at > due(sent) && std::ranges::count(sent.answered_by, one->node) == 0)
           find(*one, "is not among the replies to " + describe(sent));
       }
     }
@@ -375,6 +394,9 @@ class GuaranteeChecker {
     if (loss.cause == LossCause::slow_subscriber) return one.may_drop;
     if (loss.cause == LossCause::congestion && one.is_unawaited) return true;
     if (one.has_resumed && loss.cause == LossCause::not_subscribed) return true;
+    // A client's last worker learns of the jobs that nobody has taken over from it.
+    if (one.is_client && !one.queue_group.empty() && loss.count != 0 && one.ended_at <= loss.at)
+      return true;
     // Its own peer has stopped before it had caught up, or has discarded its work.
     if (has(FaultKind::stop, one.asked_at, loss.at,
             one.has_resumed && one.is_slow ? no_node : one.node))
@@ -399,14 +421,15 @@ class GuaranteeChecker {
           !has(FaultKind::cut, sent.sent_at - failure_aftermath, due(sent)))
         find(one, "has no right to " + describe(sent));
       if (got[received.number] && sent.kind == SendKind::publish && one.queue_group.empty() &&
-          (reads_log(one) || !has_failure(sent.sent_at, received.at)))
+          (reads_log(one) || (!has_failure(sent.sent_at, received.at) && !sent.may_repeat)))
         find(one, "got a second copy of " + describe(sent));
       got[received.number] = true;
     }
   }
 
   bool keeps_order(const SubscriberRecord& one, const SentRecord& sent) const {
-    if (sent.kind != SendKind::publish || !is_calm(sent) || !wants(one, sent)) return false;
+    if (sent.kind != SendKind::publish || !is_calm(sent) || !wants(one, sent) || sent.may_repeat)
+      return false;
     // Publishers have forgotten a pattern that returns late, so they change paths as for a new one.
     const auto precedes = [&](MonoTime joined_at) {
       return sent.sent_at <= joined_at && joined_at <= due(sent);
@@ -421,14 +444,15 @@ class GuaranteeChecker {
   // A created group has an order of its own. All other names share the pattern's. On routes, each
   // sender of a peer is a publisher.
   void check_order(const SubscriberRecord& one) {
-    std::map<std::tuple<NodeIndex, std::uint64_t, const GroupRecord*>, std::size_t> latest;
+    std::map<std::tuple<NodeIndex, std::size_t, std::uint64_t, const GroupRecord*>, std::size_t>
+        latest;
     std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> reached;  // by name
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent[received.number];
       if (!keeps_order(one, sent)) continue;
       const std::uint64_t sender = one.has_positions ? 0 : sent.sender;
-      const std::size_t before =
-          std::exchange(latest[{sent.node, sender, &group(sent.name)}], received.number);
+      const std::size_t before = std::exchange(
+          latest[{sent.node, sent.client, sender, &group(sent.name)}], received.number);
       // A publish that failed with its process may still wait at the root after a restart.
       if (before > received.number &&
           !(sent.error && goes_down(sent.node, sent.sent_at, history_.sent[before].sent_at)))
@@ -443,7 +467,7 @@ class GuaranteeChecker {
 
   // No failure excuses anything here.
   void check_log_order(const SubscriberRecord& one) {
-    std::map<NodeIndex, std::size_t> latest;
+    std::map<std::pair<NodeIndex, std::size_t>, std::size_t> latest;
     std::uint64_t next = 0;
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent[received.number];
@@ -456,7 +480,7 @@ class GuaranteeChecker {
         find(one, fmt::format("expected #{}, and got #{}, {}", next, position, describe(sent)));
       next = position + 1;
       if (sent.acknowledged() && sent.name == one.name &&
-          std::exchange(latest[sent.node], received.number) > received.number)
+          std::exchange(latest[{sent.node, sent.client}], received.number) > received.number)
         find(one, "got a later message before " + describe(sent));
     }
   }
@@ -481,6 +505,7 @@ class GuaranteeChecker {
   void check_completion(const SentRecord& sent) {
     if (sent.completions > 1) find(describe(sent) + " completed twice");
     if (goes_down(sent.node, sent.sent_at, sent.completed_at)) return;
+    if (is_abandoned(sent)) return;
     if (sent.completions == 0) return find(describe(sent) + " never completed");
     if (!sent.error || sent.error == errc::cancelled || !is_calm(sent)) return;
     if (is_for_log(sent) && lacks_storage(sent.sent_at, sent.completed_at)) return;

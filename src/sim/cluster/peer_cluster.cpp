@@ -23,6 +23,27 @@ std::string numbered_payload(std::size_t number, std::size_t bytes) {
 // A peer is named after its node.
 NodeIndex node_named(const PeerInfo& peer) { return static_cast<NodeIndex>(std::stoul(peer.name)); }
 
+// For the batch whose first message is `sent[first]`.
+class RecordingObserver final : public node::BatchObserver {
+ public:
+  RecordingObserver(std::vector<SentRecord>& sent, std::size_t first, node::BatchCompletion done)
+      : sent_(sent), first_(first), done_(std::move(done)) {}
+
+  void report(node::BatchOutcome&& outcome) override {
+    outcome.fill_root();
+    done_(std::move(outcome));
+  }
+  void on_unconfirmed(std::uint32_t offset, std::uint32_t count) override {
+    for (SentRecord& sent : std::span(sent_).subspan(first_ + offset, count))
+      sent.may_repeat = true;
+  }
+
+ private:
+  std::vector<SentRecord>& sent_;
+  const std::size_t first_;
+  const node::BatchCompletion done_;
+};
+
 std::uint64_t work_lost_by(PeerProcess& process) {
   return counter_of(process.peer().interest(), "work.discarded") +
          counter_of(process.peer().interest(), "work.unassigned");
@@ -37,8 +58,10 @@ PeerCluster::PeerCluster(const SimulationConfig& config)
   mend_ring();
 }
 
+PeerCluster::~PeerCluster() { kill_all(); }
+
 // Subscribers record their end, which needs the simulation whole but is no part of its trace.
-PeerCluster::~PeerCluster() {
+void PeerCluster::kill_all() {
   simulation_.trace() = Trace(Id::bits);
   for (NodeIndex node = 0; node < size(); ++node)
     if (processes_[node]) kill(node);
@@ -56,7 +79,7 @@ SimulationConfig PeerCluster::with_whole_peers(SimulationConfig config) {
       disks_[node] = std::make_unique<PeerDisk>();
     auto process = std::make_unique<PeerProcess>(
         host, simulation_.ref(node), simulation_.overlay_config(), options, *disks_[node],
-        [this, node] { process_ended(node); });
+        make_index(node), [this, node] { process_ended(node); });
     processes_[node] = process.get();
     for (const auto& [owner, disk] : disks_) disk->ended.erase(simulation_.id(node));
     return process;
@@ -64,7 +87,13 @@ SimulationConfig PeerCluster::with_whole_peers(SimulationConfig config) {
   return config;
 }
 
+std::shared_ptr<interest::Index> PeerCluster::make_index(NodeIndex /*node*/) {
+  return std::make_shared<interest::Index>();
+}
+
 void PeerCluster::process_ended(NodeIndex node) {
+  on_process_end(node);
+  stopping_.erase(node);
   work_lost_before_ += work_lost_by(*std::exchange(processes_[node], nullptr));
   for (const auto& [owner, disk] : disks_) disk->ended.insert(simulation_.id(node));
   for (FaultRecord& fault : history_.faults)
@@ -157,6 +186,7 @@ void PeerCluster::note_fault(FaultKind kind, const std::vector<NodeIndex>& nodes
 
 void PeerCluster::kill(NodeIndex node) {
   note_fault(FaultKind::kill, {node});
+  stopping_.erase(node);
   simulation_.crash(node);
   after(5min, [this, node, killed = simulation_.ref(node)] {
     if (simulation_.ref(node) == killed) forget_failed(node);
@@ -173,8 +203,11 @@ void PeerCluster::kill_and_reset(NodeIndex node) {
 
 void PeerCluster::stop(NodeIndex node) {
   note_fault(FaultKind::stop, {node});
-  forget(node);
-  simulation_.depart(node);
+  stopping_.insert(node);
+  prepare_departure(node, [this, node] {
+    forget(node);
+    simulation_.depart(node);
+  });
 }
 
 void PeerCluster::restart(NodeIndex node) {
@@ -233,7 +266,7 @@ void PeerCluster::degrade_links(const LinkFaults& faults, Duration span) {
 }
 
 bool PeerCluster::serves(NodeIndex node) const {
-  return simulation_.state(node) == NodeState::running &&
+  return simulation_.state(node) == NodeState::running && !is_stopping(node) &&
          processes_[node]->peer().state() == canopy::NodeState::active;
 }
 
@@ -315,39 +348,64 @@ boost::system::error_code PeerCluster::await(
 
 VirtualSubscriber& PeerCluster::subscribe(NodeIndex node, const std::string& name,
                                           const SubscriberSetup& setup) {
-  history_.subscribers.push_back({node, name});
-  return *subscribers_.emplace_back(std::make_unique<VirtualSubscriber>(*this, setup));
+  return *subscribers_.emplace_back(std::make_unique<VirtualSubscriber>(*this, node, name, setup));
 }
 
 void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
                        const SendSetup& setup) {
+  if (setup.kind >= SendKind::request) {
+    for (const std::string& name : names) request(node, name, setup);
+    return;
+  }
+  const auto [group, options, batch, named, done] =
+      record_batch([node] { return node; }, names, setup);
+  node::Messaging& messaging = processes_[node]->peer().messaging();
+  if (setup.kind == SendKind::to_one)
+    return messaging.anycast(group, batch, 0, options, setup.waits, done);
+  const auto labels = setup.id.empty() ? nullptr : std::make_shared<wire::LogLabels>();
+  if (labels) labels->set_id(0, wire::hash_publish_id(setup.id));
+  messaging.publish(group, batch, 0, options, done, named, labels);
+}
+
+void PeerCluster::request(NodeIndex node, const std::string& name, const SendSetup& setup) {
+  const auto [group, payload, options, done] = record_request([node] { return node; }, name, setup);
+  const auto id = std::make_shared<wire::MessageId>();
+  node::Messaging& messaging = processes_[node]->peer().messaging();
+  messaging.request(group, payload, options, id, done);
+  if (!setup.cancels) return;
+  done->fail(errc::cancelled);
+  messaging.cancel_request(*id);
+}
+
+std::size_t PeerCluster::record_sent(NodeIndex node, const std::string& name,
+                                     const SendSetup& setup) {
+  const std::size_t number = history_.sent.size();
+  history_.sent.push_back(
+      {setup.kind, node, name, now(), setup.waits, setup.sender, setup.token, setup.client});
+  trace(node, "client:sends:" + name, number);
+  return number;
+}
+
+OutgoingBatch PeerCluster::record_batch(const SenderNode& node,
+                                        const std::vector<std::string>& names,
+                                        const SendSetup& setup) {
   const std::size_t first = history_.sent.size();
   const bool named = std::ranges::count(names, names.front()) != std::ssize(names);
   wire::BatchWriter writer;
   for (const std::string& name : names) {
-    const std::size_t number = history_.sent.size();
-    history_.sent.push_back(
-        {setup.kind, node, name, now(), setup.waits, setup.sender, setup.token});
-    trace(node, "client:sends:" + name, number);
-    if (setup.kind >= SendKind::request) {
-      request(number, setup);
-      continue;
-    }
-    const std::string payload = numbered_payload(number, setup.bytes);
+    const std::string payload = numbered_payload(record_sent(node(), name, setup), setup.bytes);
     const std::size_t bytes = wire::encoded_size({}, payload, payload.size()).value();
     const wire::NamedEntry entry{interest::hash_key(setup.key), name, {}};
     CANOPY_ASSERT(writer.has_room_for(entry.size() + bytes));
     wire::write_content(named ? entry.append_to(writer, bytes) : writer.append(bytes), {}, payload);
   }
-  if (writer.count() == 0) return;
-  const auto done = [this, first](const node::BatchOutcome& outcome) {
+  const auto done = [this, first, node](const node::BatchOutcome& outcome) {
     for (std::uint32_t index = 0; index < outcome.count; ++index) {
-      SentRecord& sent = complete(first + outcome.offset + index, outcome.error);
+      SentRecord& sent = complete(first + outcome.offset + index, node(), outcome.error);
       if (outcome.first.persisted) sent.stored_at = outcome.first.position + index;
       if (outcome.first.root) sent.answered_by = {node_named(*outcome.first.root)};
     }
   };
-  const GroupName group{named ? "" : names.front(), {}};
   const PublishOptions options{.ack = setup.ack,
                                .members_time = setup.within,
                                .token = setup.token,
@@ -355,36 +413,35 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
                                .sender = setup.sender,
                                .expects_reply = setup.expects_reply,
                                .unhurried = setup.sender > 1};
-  node::Messaging& messaging = processes_[node]->peer().messaging();
-  const auto observer = std::make_shared<node::CallingObserver>(done);
-  if (setup.kind == SendKind::to_one)
-    return messaging.anycast(group, writer.finish(), 0, options, setup.waits, observer);
-  const auto labels = setup.id.empty() ? nullptr : std::make_shared<wire::LogLabels>();
-  if (labels) labels->set_id(0, wire::hash_publish_id(setup.id));
-  messaging.publish(group, writer.finish(), 0, options, observer, named, labels);
+  return {{named ? "" : names.front(), {}},
+          options,
+          writer.finish(),
+          named,
+          std::make_shared<RecordingObserver>(history_.sent, first, done)};
 }
 
-void PeerCluster::request(std::size_t number, const SendSetup& setup) {
+OutgoingRequest PeerCluster::record_request(const SenderNode& node, const std::string& name,
+                                            const SendSetup& setup) {
+  const std::size_t number = record_sent(node(), name, setup);
   const std::string payload = numbered_payload(number, setup.bytes);
   const auto done = promise_to<RequestResult>([=, this](auto error, const RequestResult& result) {
-    SentRecord& sent = complete(number, error);
+    SentRecord& sent = complete(number, node(), error);
     for (const Reply& reply : result.replies) {
       CANOPY_ASSERT(reply.payload.view() == payload);
       sent.answered_by.push_back(node_named(reply.peer));
     }
   });
-  const auto id = std::make_shared<wire::MessageId>();
   const Audience to = setup.kind == SendKind::request ? Audience::one : Audience::all;
-  node::Messaging& messaging = processes_[history_.sent[number].node]->peer().messaging();
-  messaging.request({history_.sent[number].name, {}}, Payload(payload),
-                    {.to = to, .within = setup.within, .wait_for_member = setup.waits}, id, done);
-  if (!setup.cancels) return;
-  done->fail(errc::cancelled);
-  messaging.cancel_request(*id);
+  return {{name, {}},
+          Payload(payload),
+          {.to = to, .within = setup.within, .wait_for_member = setup.waits},
+          done};
 }
 
-SentRecord& PeerCluster::complete(std::size_t number, boost::system::error_code error) {
+SentRecord& PeerCluster::complete(std::size_t number, NodeIndex node,
+                                  boost::system::error_code error) {
   SentRecord& sent = history_.sent.at(number);
+  sent.node = node;
   ++sent.completions;
   sent.completed_at = now();
   sent.error = error;
@@ -407,6 +464,7 @@ void PeerCluster::after(Duration delay, std::function<void()> task) {
 // There is always a task, because mend_ring() renews its own.
 void PeerCluster::run_for(Duration span) {
   for (const MonoTime end = now() + span;;) {
+    after_event();
     const MonoTime next = std::min(end, tasks_.begin()->first);
     if (simulation_.step(next)) continue;
     simulation_.run_until(next);

@@ -12,10 +12,18 @@
 #include <optional>
 
 #include <canopy/publish.hpp>
+#include <canopy/request.hpp>
 
+#include "base/promise.hpp"
+#include "overlay/peer/common/batch_outcome.hpp"
+#include "overlay/wire/batch.hpp"
 #include "sim/check/client_history.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/topology/plane.hpp"
+
+namespace canopy::interest {
+class Index;
+}
 
 namespace canopy::peer {
 class Peer;
@@ -27,7 +35,6 @@ class MemoryLogs;
 class PeerProcess;
 struct PeerDisk;
 class VirtualSubscriber;
-struct PeerDisk;
 
 struct PeerSetup {
   Point place = {};  // a unit is 100 microseconds
@@ -53,6 +60,7 @@ struct SubscriberSetup {
   bool last = false;
   bool direct = false;
   std::string token = {};
+  bool until_end = false;
   bool has_cursor = true;  // otherwise it resumes only by its position
 };
 
@@ -68,12 +76,31 @@ struct SendSetup {
   std::uint64_t sender = 0;  // those above 1 are unhurried
   std::string token = {};    // not for requests
   bool expects_reply = false;
+  std::size_t client = 0;  // as in SentRecord
+};
+
+// What a sender hands to its peer or its client.
+struct OutgoingBatch {
+  GroupName group;
+  PublishOptions options;
+  wire::Batch batch;
+  bool named = false;
+  node::BatchObserverRef done;
+};
+
+struct OutgoingRequest {
+  GroupName group;
+  Payload payload;
+  RequestOptions options;
+  std::shared_ptr<Promise<RequestResult>> done;
 };
 
 class PeerCluster {
  public:
   explicit PeerCluster(const SimulationConfig& config);
-  ~PeerCluster();
+  virtual ~PeerCluster();
+  PeerCluster(const PeerCluster&) = delete;
+  PeerCluster& operator=(const PeerCluster&) = delete;
 
   // --- Peers and faults ---
 
@@ -123,6 +150,13 @@ class PeerCluster {
   // different names.
   void send(NodeIndex node, const std::vector<std::string>& names, const SendSetup& setup = {});
 
+  // These two record the messages of a sender that uses the peer which `node` returns.
+  using SenderNode = std::function<NodeIndex()>;
+  OutgoingBatch record_batch(const SenderNode& node, const std::vector<std::string>& names,
+                             const SendSetup& setup);
+  OutgoingRequest record_request(const SenderNode& node, const std::string& name,
+                                 const SendSetup& setup);
+
   // --- Time and results ---
 
   MonoTime now() const { return simulation_.now(); }
@@ -131,7 +165,29 @@ class PeerCluster {
   Simulation& simulation() { return simulation_; }
   const ClientHistory& history() const { return history_; }
 
+ protected:
+  // --- For a cluster whose peers are parts of daemons ---
+
+  // The index of a process that is starting.
+  virtual std::shared_ptr<interest::Index> make_index(NodeIndex node);
+  // The peer has been told to stop, and leaves the ring when `depart` is called.
+  virtual void prepare_departure(NodeIndex /*node*/, const std::function<void()>& depart) {
+    depart();
+  }
+  // The peer still exists, but nothing that it does reaches the network any more.
+  virtual void on_process_end(NodeIndex /*node*/) {}
+  // Follows each event and task, and precedes the first of a run_for().
+  virtual void after_event() {}
+
+  // Null while the peer is stopped.
+  PeerProcess* process(NodeIndex node) { return processes_[node]; }
+  bool is_stopping(NodeIndex node) const { return stopping_.contains(node); }
+  void kill_all();
+
+  ClientHistory history_;
+
  private:
+  friend class RecordedSubscriber;
   friend class VirtualSubscriber;
 
   SimulationConfig with_whole_peers(SimulationConfig config);
@@ -146,14 +202,15 @@ class PeerCluster {
   std::vector<NodeIndex> note_cut(const std::vector<NodeIndex>& side, Duration span);
   void trace(NodeIndex node, const std::string& event, std::size_t number);
   boost::system::error_code await(const std::optional<boost::system::error_code>& result);
-  void request(std::size_t number, const SendSetup& setup);
-  SentRecord& complete(std::size_t number, boost::system::error_code error);
+  std::size_t record_sent(NodeIndex node, const std::string& name, const SendSetup& setup);
+  void request(NodeIndex node, const std::string& name, const SendSetup& setup);
+  SentRecord& complete(std::size_t number, NodeIndex node, boost::system::error_code error);
 
   const std::uint64_t seed_;
-  ClientHistory history_;
   std::uint64_t work_lost_before_ = 0;                   // by processes that have ended
   std::map<NodeIndex, std::set<NodeIndex>> neighbours_;  // all that each has had
   std::map<std::pair<NodeIndex, NodeIndex>, MonoTime> stalled_until_;
+  std::set<NodeIndex> stopping_;
   Plane plane_;
   std::multimap<MonoTime, std::function<void()>> tasks_;
   std::map<NodeIndex, std::unique_ptr<MemoryLogs>> logs_;

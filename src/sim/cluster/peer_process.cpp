@@ -8,8 +8,13 @@ namespace canopy::sim {
 
 using namespace std::chrono_literals;
 
+WallTime wall_time_at(MonoTime now) {
+  return WallTime(1'800'000'000s + std::chrono::milliseconds(now.time_since_epoch() / 1ms));
+}
+
 PeerProcess::PeerProcess(VirtualNode& node, PeerRef self, const scribe::OverlayConfig& config,
-                         NodeOptions options, PeerDisk& disk, std::function<void()> ended)
+                         NodeOptions options, PeerDisk& disk,
+                         const std::shared_ptr<interest::Index>& index, std::function<void()> ended)
     : node_(node),
       options_(std::move(options)),
       disk_(disk),
@@ -17,7 +22,7 @@ PeerProcess::PeerProcess(VirtualNode& node, PeerRef self, const scribe::OverlayC
       handle_(std::make_shared<peer::HostHandle>(
           peer::HostHandle{[this](std::function<void()>&& task) { after({}, std::move(task)); },
                            [](const std::string&) {}})),
-      peer_(options_, config, self, *this) {
+      peer_(options_, config, self, *this, index) {
   // The peer may rewrite its chunks while it reads them.
   for (const std::string& chunk : std::vector(disk_.names)) peer_.interest().names().restore(chunk);
   peer_.name_sync().restore(true);
@@ -73,10 +78,6 @@ bool PeerProcess::departed() {
     return false;
   }
   return true;
-}
-
-WallTime PeerProcess::wall_now() const {
-  return WallTime(1'800'000'000s + std::chrono::milliseconds(now().time_since_epoch() / 1ms));
 }
 
 void PeerProcess::send(PeerRef to, wire::Message message) {

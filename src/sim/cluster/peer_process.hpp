@@ -24,6 +24,9 @@ std::shared_ptr<Promise<Results...>> promise_to(Done done) {
   return std::make_shared<Callback>(std::move(done));
 }
 
+// The wall clock of every simulated host.
+WallTime wall_time_at(MonoTime now);
+
 // What a daemon keeps in its data directory, apart from the groups' states.
 struct PeerDisk {
   std::vector<std::string> names;
@@ -38,10 +41,16 @@ class PeerProcess final : public Process, public peer::Host {
   // `ended` is called when the process ends, while peer() can still be inspected. The disk must
   // outlive the process.
   PeerProcess(VirtualNode& node, PeerRef self, const scribe::OverlayConfig& config,
-              NodeOptions options, PeerDisk& disk, std::function<void()> ended);
+              NodeOptions options, PeerDisk& disk, const std::shared_ptr<interest::Index>& index,
+              std::function<void()> ended);
   ~PeerProcess() override;
 
   peer::Peer& peer() { return peer_; }
+  const NodeOptions& options() const { return options_; }
+  // From now on, what subscriptions post to the peer goes there.
+  void redirect_posts(std::function<void(std::function<void()>&&)> post) {
+    handle_->post_always = std::move(post);
+  }
   // Makes this peer a gateway. The logs must outlive it.
   void store_logs(MemoryLogs& logs);
 
@@ -57,7 +66,7 @@ class PeerProcess final : public Process, public peer::Host {
 
   // peer::Host
   MonoTime now() const override { return node_.now(); }
-  WallTime wall_now() const override;
+  WallTime wall_now() const override { return wall_time_at(now()); }
   Random& random() override { return node_.random(); }
   PeerTable& peers() override { return node_.peers(); }
   void send(PeerRef to, wire::Message message) override;

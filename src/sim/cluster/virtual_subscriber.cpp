@@ -7,16 +7,6 @@
 
 namespace canopy::sim {
 
-namespace {
-
-constexpr std::chrono::seconds covered_absence_max{20};
-
-std::size_t number_in(const Message& message) {
-  return std::stoul(std::string(message.payload.view().substr(0, 12)));
-}
-
-}  // namespace
-
 struct VirtualSubscriber::Session {
   detail::SubscriptionState& queue() const { return detail::SubscriptionState::of(subscription); }
 
@@ -24,48 +14,19 @@ struct VirtualSubscriber::Session {
   Subscription subscription;          // ends first, so that open requests do not count as declined
 };
 
-VirtualSubscriber::VirtualSubscriber(PeerCluster& cluster, SubscriberSetup setup)
-    : cluster_(cluster),
-      setup_(std::move(setup)),
-      record_(cluster.history_.subscribers.back()),
-      label_("subscriber" + std::to_string(cluster.history_.subscribers.size() - 1) + ":") {
-  record_.queue_group = setup_.queue_group;
-  record_.token = setup_.token;
-  record_.replays = setup_.replays;
-  record_.has_positions = setup_.positions;
-  record_.responds = setup_.requests != 0;
-  record_.takes_to_one = !setup_.resumes;
-  record_.is_slow = setup_.pause != Duration::zero();
-  record_.may_drop = setup_.flow != FlowPolicy::wait &&
-                     setup_.queue_messages_max < SubscriberSetup().queue_messages_max;
-  record_.is_unawaited = setup_.flow == FlowPolicy::drop;
-  record_.asked_at = cluster_.now();
+VirtualSubscriber::VirtualSubscriber(PeerCluster& cluster, NodeIndex node, const std::string& name,
+                                     SubscriberSetup setup)
+    : RecordedSubscriber(cluster, node, name, std::move(setup)) {
   join();
 }
 
 void VirtualSubscriber::join() {
-  JoinOptions options{.queue_messages_max = setup_.queue_messages_max,
-                      .accept_anycast = record_.takes_to_one,
-                      .requests = setup_.requests,
-                      .token = setup_.token,
-                      .presence = setup_.presence,
-                      .flow = setup_.flow,
-                      .resume_after = position_,
-                      .pattern = looks_like_pattern(record_.name),
-                      .queue_group = setup_.queue_group,
-                      .positions = setup_.positions};
-  options.last = setup_.last;
+  JoinOptions options = join_options();
   if (setup_.resumes && setup_.has_cursor) options.cursor = cursor_;
-  if (options.pattern || !options.queue_group.empty()) options.resume_after.reset();
-  options.direct = setup_.direct;
-  if (setup_.replays) options.from = ReplayStart{};
+  if (!options.pattern && options.queue_group.empty()) options.resume_after = position_;
   const auto joined = [this](boost::system::error_code error, Subscription subscription) {
     if (error) return end(error);
-    cluster_.trace(record_.node, label_ + "joined", 0);
-    record_.joined_at = std::min(record_.joined_at, cluster_.now());
-    if (std::exchange(due_back_at_, never) < cluster_.now())
-      record_.late_returns.push_back(cluster_.now());
-    record_.is_live_only |= subscription.mode() != GroupMode::durable;
+    note_joined(subscription.mode());
     session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
     session_->queue().returns = setup_.resumes;
     session_->queue().keep_cursor();
@@ -83,29 +44,21 @@ void VirtualSubscriber::join() {
     known_from_ = cluster_.now() + std::chrono::seconds(start.may_be_unknown ? 30 : 0);
     receive_after({});
   };
-  cluster_.trace(record_.node, label_ + "joins:" + record_.name + ":" + setup_.queue_group,
-                 setup_.queue_messages_max);
   cluster_.processes_[record_.node]->peer().messaging().join({record_.name, {}}, options,
                                                              promise_to<Subscription>(joined));
 }
 
 void VirtualSubscriber::end(boost::system::error_code error) {
   if (record_.ended_at != never) return;
-  record_.ended_at = cluster_.now();
-  record_.error = error;
-  due_back_at_ = std::min(due_back_at_, cluster_.now() + covered_absence_max);
+  note_end(error);
   const bool jobs_wait = !record_.may_drop && cluster_.now() >= known_from_;
   const Duration patience = jobs_wait ? covered_absence_max : Duration();
   jobs_wait_until_ = std::min(jobs_wait_until_, cluster_.now() + patience);
-  cluster_.trace(record_.node, label_ + "ends", static_cast<std::size_t>(error.value()));
 }
 
 void VirtualSubscriber::leave() {
   end();
-  // Subscription::lost() also counts the jobs whose report a member has not read.
-  std::uint64_t unread = record_.queue_group.empty() ? 0 : session_->subscription.lost();
-  for (const LossRecord& loss : record_.losses) unread -= std::min(unread, loss.count);
-  if (unread != 0) note_loss({unread, cluster_.now(), LossCause::slow_subscriber});
+  note_unread_losses(session_->subscription);
   cursor_ = session_->queue().cursor();
   position_ = std::exchange(session_, nullptr)->subscription.position();
 }
@@ -120,11 +73,6 @@ void VirtualSubscriber::drain() {
   session_->subscription.drain();
 }
 
-void VirtualSubscriber::stall(Duration span) {
-  record_.is_slow = true;
-  stalled_until_ = cluster_.now() + span;
-}
-
 // A stopping peer may still complete a join that it has begun.
 bool VirtualSubscriber::can_resume() const {
   return setup_.resumes && position_ && record_.ended_at != never && !session_ &&
@@ -132,10 +80,7 @@ bool VirtualSubscriber::can_resume() const {
 }
 
 void VirtualSubscriber::resume(NodeIndex node) {
-  record_.node = node;
-  record_.has_resumed = true;
-  record_.ended_at = never;
-  record_.error = {};
+  note_return(node);
   join();
 }
 
@@ -171,37 +116,14 @@ void VirtualSubscriber::receive() {
   }
   const auto received = [this](boost::system::error_code error, std::vector<canopy::Event> events) {
     if (error) return;  // it has left
-    for (const canopy::Event& event : events) note(event);
+    for (const canopy::Event& event : events) {
+      const auto* detached = std::get_if<Detached>(&event);
+      detached ? end(detached->reason) : note(event);
+    }
     session_->events = std::move(events);
     receive_after(setup_.pause);
   };
   session_->queue().receive(setup_.batch, promise_to<std::vector<canopy::Event>>(received));
-}
-
-void VirtualSubscriber::note(const canopy::Event& event) {
-  const MonoTime now = cluster_.now();
-  if (const auto* message = std::get_if<Message>(&event)) {
-    const std::size_t number = number_in(*message);
-    CANOPY_ASSERT(message->group.name == cluster_.history_.sent.at(number).name);
-    record_.received.push_back({number, now, {message->epoch, message->position}});
-    cluster_.trace(record_.node, label_ + "got", number);
-  } else if (const auto* lost = std::get_if<Lost>(&event)) {
-    note_loss({lost->count, now, lost->cause});
-  } else if (const auto* gap = std::get_if<Gap>(&event)) {
-    note_loss({gap->last == 0 ? 0 : gap->last + 1 - gap->first, now, gap->cause, gap->first});
-  } else if (const auto* presence = std::get_if<Presence>(&event)) {
-    presence_.members = presence->members;
-    presence_.complete = presence->complete;
-    presence_.left.insert(presence_.left.end(), presence->left.begin(), presence->left.end());
-  } else if (const auto* detached = std::get_if<Detached>(&event)) {
-    end(detached->reason);
-  }
-}
-
-void VirtualSubscriber::note_loss(const LossRecord& loss) {
-  record_.losses.push_back(loss);
-  cluster_.trace(record_.node, label_ + "told:" + std::to_string(static_cast<int>(loss.cause)),
-                 loss.count);
 }
 
 // The reply repeats the request.

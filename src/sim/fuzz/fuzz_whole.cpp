@@ -9,8 +9,8 @@
 #include <canopy/pattern.hpp>
 
 #include "overlay/delivery/parts.hpp"
-#include "sim/cluster/peer_cluster.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
+#include "sim/fuzz/fuzz_clients.hpp"
 
 namespace canopy::sim {
 
@@ -25,7 +25,8 @@ class WholeRun {
         random_(options.seed * 3 + 1),
         route_random_(options.seed * 3 + 2),
         load_random_(~options.seed),
-        cluster_(make_config(options)) {
+        cluster_(make_config(options)),
+        clients_(cluster_, options.seed) {
     if (options.patterns_only && options.trace)
       cluster_.simulation().trace().write_to(*options.trace);
   }
@@ -37,6 +38,7 @@ class WholeRun {
     }
     cluster_.run_for(2s);
     create_groups();
+    clients_.start();
     for (std::uint64_t count = 12 + extra_peers_ / 2; count > 0; --count) subscribe(any_node());
     for (const char* name : streams) start_stream(name);
     use_for(3s, 40);
@@ -51,6 +53,7 @@ class WholeRun {
     use_for(std::max(healed_at_ - cluster_.now(), Duration(1s)), 15);
     use_for(4s, 25);
     for (VirtualSubscriber* subscriber : subscribers_) subscriber->hurry();
+    clients_.hurry();
     streams_until_ = cluster_.now();
     cluster_.run_for(healed_at_ == MonoTime{} ? 1s : failure_aftermath);
     is_ending_ = true;
@@ -189,7 +192,8 @@ class WholeRun {
   void use_for(Duration span, int steps) {
     for (int step = 0; step < steps; ++step) {
       if (random_.chance(0.1)) subscribe(any_node());
-      if (random_.chance(0.1) && !is_ending_) disturb(*pick(subscribers_));
+      if (random_.chance(0.1) && !is_ending_ && !subscribers_.empty()) disturb(*pick(subscribers_));
+      if (!is_ending_) clients_.disturb();
       for (VirtualSubscriber* subscriber : subscribers_) {
         if (!subscriber->can_resume() || !random_.chance(0.2)) continue;
         const NodeIndex node = any_node();
@@ -234,7 +238,12 @@ class WholeRun {
     // Half of the patterns and workers reconnect too.
     if (setup.positions && (looks_like_pattern(name) || !setup.queue_group.empty()))
       setup.resumes = subscribers_.size() % 2 == 0;
-    subscribers_.push_back(&cluster_.subscribe(node, name, setup));
+    add_subscriber(node, name, setup);
+  }
+
+  void add_subscriber(NodeIndex node, const std::string& name, const SubscriberSetup& setup) {
+    if (!clients_.subscribe(name, setup))
+      subscribers_.push_back(&cluster_.subscribe(node, name, setup));
   }
 
   void start_stream(const std::string& name) {
@@ -253,7 +262,7 @@ class WholeRun {
       setup.flow = pick(std::array{FlowPolicy::automatic, FlowPolicy::wait, FlowPolicy::drop});
       setup.pause = up_to(300ms);
     }
-    subscribers_.push_back(&cluster_.subscribe(node, name, setup));
+    add_subscriber(node, name, setup);
   }
 
   void stream(const std::string& name, NodeIndex node, Duration pause_max) {
@@ -318,7 +327,7 @@ class WholeRun {
       for (std::string& name : batch) name = pick(names);
       if (random_.chance(0.6)) std::ranges::fill(batch, pick(names));
     }
-    cluster_.send(node, batch, setup);
+    if (!clients_.send(batch, setup)) cluster_.send(node, batch, setup);
   }
 
   // A route to a small queue carries one queueful in each round trip, which a stream can exceed.
@@ -361,7 +370,8 @@ class WholeRun {
   const Duration delay_max_ = pick(std::array<Duration, 4>{1ms, 14ms, 14ms, 80ms});
   const bool has_rates_ = random_.chance(0.3);
   const std::size_t payload_bytes_ = random_.chance(0.2) ? 5000 : 0;
-  PeerCluster cluster_;
+  ClientCluster cluster_;
+  FuzzClients clients_;
   std::vector<VirtualSubscriber*> subscribers_;
   std::vector<std::string> story_;
   MonoTime healed_at_ = {};

@@ -11,7 +11,8 @@ namespace canopy::sim {
 
 using namespace std::chrono_literals;
 
-class ClusterFixture : public testing::Test {
+template <class Cluster>
+class BasicClusterFixture : public testing::Test {
  protected:
   void TearDown() override {
     cluster->run_for(5s);
@@ -68,18 +69,18 @@ class ClusterFixture : public testing::Test {
         .value_or(scribe::GroupView{});
   }
 
-  static std::vector<std::size_t> numbers(const VirtualSubscriber& subscriber) {
+  static std::vector<std::size_t> numbers(const RecordedSubscriber& subscriber) {
     std::vector<std::size_t> all;
     for (const ReceivedRecord& got : subscriber.record().received) all.push_back(got.number);
     return all;
   }
 
-  void expect_all_in_order(const VirtualSubscriber& subscriber) const {
+  void expect_all_in_order(const RecordedSubscriber& subscriber) const {
     EXPECT_EQ(numbers(subscriber).size(), sent().size());
     EXPECT_TRUE(std::ranges::is_sorted(numbers(subscriber)));
   }
 
-  Duration longest_delay(const VirtualSubscriber& subscriber, MonoTime since = {}) const {
+  Duration longest_delay(const RecordedSubscriber& subscriber, MonoTime since = {}) const {
     Duration longest{};
     for (const ReceivedRecord& got : subscriber.record().received)
       if (sent()[got.number].sent_at >= since)
@@ -93,7 +94,9 @@ class ClusterFixture : public testing::Test {
   }
 
   SimulationConfig config;
-  std::optional<PeerCluster> cluster;
+  std::optional<Cluster> cluster;
 };
+
+using ClusterFixture = BasicClusterFixture<PeerCluster>;
 
 }  // namespace canopy::sim
