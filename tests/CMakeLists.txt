@@ -3,7 +3,6 @@
 
 find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-include(GoogleTest)
 
 # What was found may be the wrapper of a version manager, which would slow every start.
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable, end='')"
@@ -19,7 +18,17 @@ target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR
 target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
 target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
 
-include(first_tier.cmake)
+add_library(canopy_test_main STATIC support/runner/main.cpp)
+target_link_libraries(canopy_test_main PUBLIC GTest::gtest PRIVATE canopy_warnings)
+target_compile_options(canopy_test_main PRIVATE ${CANOPY_TEST_OPTIONS})
+
+include(tiers.cmake)
+include(timers.cmake)
+foreach(file IN LISTS CANOPY_FIRST_TIER CANOPY_LONG_SIMULATIONS CANOPY_FAILURE_DETECTION_TESTS)
+  canopy_test_name(unused ${file})
+endforeach()
+# What a plain `scripts/test` builds.
+add_custom_target(first_tier)
 add_subdirectory(sim)
 
 # What `scripts/test PATH` builds for the Python tests of each folder. A subfolder adds to its
@@ -89,7 +98,8 @@ endif()
 canopy_precompile(canopy_test_std_headers HEADERS ${CANOPY_STD_HEADERS} <gtest/gtest.h>
   OPTIONS ${CANOPY_TEST_OPTIONS} LIBS GTest::gtest)
 canopy_reuse_precompiled(canopy_test_std_headers base_test wire_test pastry_test scribe_test
-  store_test queue_test aws_test http_test nats_test connection_test sim_test files_test)
+  store_test queue_test aws_test http_test nats_test connection_test sim_test files_test
+  canopy_test_main)
 canopy_precompile(canopy_test_asio_headers HEADERS ${CANOPY_ASIO_HEADERS} <gtest/gtest.h>
   OPTIONS ${CANOPY_TEST_OPTIONS} LIBS GTest::gtest)
 canopy_reuse_precompiled(canopy_test_asio_headers io_test links_test node_test storage_test
@@ -105,10 +115,11 @@ canopy_link_first(sim_test common overlay simulation)
 canopy_link_first(pastry_test common overlay simulation)
 canopy_link_first(queue_test common storage)
 
+canopy_existing(programs ${CANOPY_FIRST_TIER_PROGRAMS})
+add_dependencies(first_tier ${programs})
+
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)
 endif()
 include(properties.cmake)
-set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
-  ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 canopy_finish_test_files(${CMAKE_CURRENT_SOURCE_DIR})

@@ -1,14 +1,16 @@
-# The Python tests whose ctest properties differ from the defaults. system/schedule.cmake has the
-# C++ cases, which are known only after the build.
+# The tests whose ctest properties differ from the defaults.
 
 # These measure times, publish at a fixed rate, or keep the whole machine busy.
 canopy_test_properties(RUN_SERIAL ON FILES
   compat/package_upgrade_test.py
   system/cluster/chaos_test.py
+  system/cluster/daemon_test.cpp
   system/cluster/everyday_test.py
   system/cluster/front_ends_test.py
+  system/cluster/ring_test.cpp
   system/cluster/secret_traffic_test.py
   system/groups/canopy_flow_test.py
+  system/groups/slow_member_test.cpp
   system/packaging/procedures_test.py
   system/packaging/release_test.py
   system/scale/canopy_bench_test.py
@@ -38,7 +40,7 @@ canopy_test_properties(TIMEOUT 1800 FILES embedding/python_versions_test.py)
 canopy_test_properties(TIMEOUT 1800 FILES system/postgres/postgres_history_test.py)
 # A full run has ten rings.
 canopy_test_properties(TIMEOUT 1200 FILES system/scale/short_outage_test.py)
-canopy_test_properties(TIMEOUT 7200 COST 500 FILES sim/fuzz_test.py)
+canopy_test_properties(TIMEOUT 7200 COST 500 FILES sim/fuzz_test.py sim/more_seeds_test.py)
 
 if("$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
   # These keep the whole machine busy.
@@ -55,6 +57,9 @@ endif()
 canopy_test_properties(COST 40 FILES
   system/cluster/confirmed_changes_test.py
   compat/stored_data_test.py
+  compat/stored_data_use_test.py
+  embedding/client_test.py
+  system/cluster/no_loss_test.py
   system/console/console_actions_test.py
   system/console/console_test.py
   system/console/diagnosis_postgres_test.py

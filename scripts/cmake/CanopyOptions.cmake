@@ -7,6 +7,7 @@ option(CANOPY_TOOLS "Build the programs by default" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(CANOPY_STYLE_CHECKS "Register the style checks and their tests" ON)
 option(CANOPY_QUICK_BUILD "Optimise only the path of a message" OFF)
+option(CANOPY_OPTIMISE_OVERLAY "In the quick build, optimise all of the overlay" OFF)
 option(CANOPY_PRIVATE_RUNTIME "Link fmt, spdlog and the C++ runtime statically, for packages" OFF)
 # New warnings of a later compiler than the tested ones must not stop a user's build.
 set(werror OFF)

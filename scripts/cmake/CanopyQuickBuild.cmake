@@ -71,6 +71,9 @@ endfunction()
 # The linker keeps the first copy of an inline function or template. This puts the optimised units
 # of these parts ahead of everything else, so that they never call an unoptimised copy.
 function(canopy_link_first program)
+  if(CANOPY_OPTIMISE_OVERLAY AND "overlay" IN_LIST ARGN AND NOT "simulation" IN_LIST ARGN)
+    list(APPEND ARGN simulation)
+  endif()
   list(TRANSFORM ARGN REPLACE "(.+)" "canopy_\\1_optimised" OUTPUT_VARIABLE libraries)
   canopy_existing(libraries ${libraries})
   if(NOT libraries OR NOT TARGET ${program})

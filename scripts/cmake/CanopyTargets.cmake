@@ -130,13 +130,10 @@ endfunction()
 # Tests need not run fast, and compile a quarter faster so.
 set(CANOPY_TEST_OPTIONS "$<$<CONFIG:Release>:-O1;-g0>" CACHE STRING "Compiler options for tests")
 
-# The time limits of a Python test file and of a C++ test case, in seconds. scripts/test configures
-# before every run.
-set(CANOPY_SCRIPT_TIMEOUT 600)
-set(CANOPY_CASE_TIMEOUT 300)
+# The time limit of a test file, in seconds. scripts/test configures before every run.
+set(CANOPY_TEST_TIMEOUT 600)
 if(CANOPY_SANITIZE OR "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
-  set(CANOPY_SCRIPT_TIMEOUT 1800)
-  set(CANOPY_CASE_TIMEOUT 1800)
+  set(CANOPY_TEST_TIMEOUT 1800)
 endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
@@ -146,30 +143,65 @@ set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients
 set(CANOPY_ONLINE_TESTS debian_build_test debian_service_test package_upgrade_test procedures_test
   release_test wheel_test)
 
+# canopy_add_test(<file> <label> COMMAND <word>... [TARGETS <target>...])
+# Registers a file of tests/ as one test, which is named by its path and needs these targets.
+# tests/tiers.cmake decides whether it needs `ctest -C All`. The label `check` needs `-C Checks`.
+function(canopy_add_test file label)
+  cmake_parse_arguments(arg "" "" "COMMAND;TARGETS" ${ARGN})
+  canopy_test_name(name ${file})
+  canopy_register_test_file(${file} ${arg_TARGETS})
+  set(environment
+    PYTHONPATH=${PROJECT_SOURCE_DIR}/scripts:${PROJECT_SOURCE_DIR}/tests
+    CANOPY_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+    CANOPY_SOURCE_DIR=${PROJECT_SOURCE_DIR}
+    CANOPY_BUILD_DIR=${PROJECT_BINARY_DIR}
+    CANOPY_SANITIZE=${CANOPY_SANITIZE})
+  # The other tests have a low priority, and may get almost no time until the real-time tests end.
+  set(timeout 1800)
+  set(needs_listing OFF)
+  if(label MATCHES "^realtime")
+    set(timeout ${CANOPY_TEST_TIMEOUT})
+    cmake_path(GET file STEM stem)
+    if(NOT stem IN_LIST CANOPY_ONLINE_TESTS)
+      list(PREPEND arg_COMMAND ${PROJECT_SOURCE_DIR}/tests/support/private_network.sh)
+    endif()
+    if(NOT file IN_LIST CANOPY_FAILURE_DETECTION_TESTS)
+      list(APPEND environment ${CANOPY_PATIENT_TIMERS})
+    endif()
+    if(file MATCHES "^system/|\\.py$")
+      set(needs_listing ON)
+    endif()
+  endif()
+  set(configurations "")
+  if(label STREQUAL "check")
+    set(configurations CONFIGURATIONS Checks)
+  elseif(file IN_LIST CANOPY_LONG_SIMULATIONS OR
+         (needs_listing AND NOT file IN_LIST CANOPY_FIRST_TIER))
+    set(configurations CONFIGURATIONS All Checks)
+  elseif(file MATCHES "\\.cpp$")
+    add_dependencies(first_tier ${arg_TARGETS})
+  endif()
+  add_test(NAME ${name} ${configurations} COMMAND ${arg_COMMAND})
+  set_tests_properties(${name} PROPERTIES
+    TIMEOUT ${timeout} SKIP_RETURN_CODE 77 LABELS ${label} ENVIRONMENT "${environment}")
+endfunction()
+
 # canopy_tests(<folder> [FOLDERS <glob>...] [DEPENDS <layer>...] [LIBS <target>...]
 #              [PROGRAMS <target>...] [CHECKS])
 # Takes FOLDERS of tests/: by default those that mirror the library of this name, or else <folder>.
-# *.cpp -> program <folder>_test, each of its cases a test of ctest. PROGRAMS: what they start.
-# *_test.py -> one test each, named by its path, which finds the programs in CANOPY_BIN_DIR.
-# With CHECKS, these run with the style checks of .ci/run, and not in scripts/test. Those with real
-# clocks need `ctest -C All` or `-C Checks`, unless tests/first_tier.cmake lists them.
+# Their *.cpp files become the program <folder>_test, which starts PROGRAMS. Each *_test.cpp and
+# *_test.py is one test. With CHECKS, they run with the style checks of .ci/run, and not in
+# scripts/test.
 function(canopy_tests folder)
   cmake_parse_arguments(arg "CHECKS" "" "FOLDERS;DEPENDS;LIBS;PROGRAMS" ${ARGN})
   if(CANOPY_TEST_FOLDERS AND NOT folder IN_LIST CANOPY_TEST_FOLDERS)
     return()
   endif()
   set(label ${folder})
-  set(launcher "")
-  if(folder IN_LIST CANOPY_REALTIME_FOLDERS)
-    set(label realtime-${folder})
-    set(launcher ${PROJECT_SOURCE_DIR}/tests/support/private_network.sh)
-  else()
-    # These tests have a low priority, and may get almost no time until the real-time tests end.
-    set(CANOPY_CASE_TIMEOUT 1800)
-    set(CANOPY_SCRIPT_TIMEOUT 1800)
-  endif()
   if(arg_CHECKS)
     set(label check)
+  elseif(folder IN_LIST CANOPY_REALTIME_FOLDERS)
+    set(label realtime-${folder})
   endif()
   get_property(folders GLOBAL PROPERTY CANOPY_FOLDERS_${folder})
   if(arg_FOLDERS)
@@ -189,51 +221,29 @@ function(canopy_tests folder)
       CANOPY_TEST_DATA_DIR="${PROJECT_SOURCE_DIR}/tests/data"
       CANOPY_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
     target_link_libraries(${folder}_test PRIVATE
-      ${below} ${arg_LIBS} GTest::gtest GTest::gtest_main canopy_options canopy_warnings)
+      ${below} ${arg_LIBS} canopy_test_main canopy_options canopy_warnings)
     target_compile_options(${folder}_test PRIVATE ${CANOPY_TEST_OPTIONS})
     canopy_existing(programs ${arg_PROGRAMS})
     if(programs)
       add_dependencies(${folder}_test ${programs})
     endif()
-    canopy_register_test_files(${folder} FILES ${sources} TARGETS ${folder}_test)
-    set_property(TARGET ${folder}_test APPEND PROPERTY TEST_LAUNCHER ${launcher})
-    gtest_discover_tests(${folder}_test
-      TEST_PREFIX "${folder}."
-      DISCOVERY_MODE PRE_TEST
-      DISCOVERY_TIMEOUT 60
-      PROPERTIES TIMEOUT ${CANOPY_CASE_TIMEOUT} LABELS ${label})
   endif()
+  list(FILTER sources INCLUDE REGEX "_test\\.cpp$")
+  foreach(source IN LISTS sources)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests OUTPUT_VARIABLE file)
+    canopy_add_test(${file} ${label} TARGETS ${folder}_test
+      COMMAND $<TARGET_FILE:${folder}_test> --file tests/${file})
+  endforeach()
 
   canopy_sources(scripts tests FOLDERS ${folder} ${folders} PATTERNS *_test.py)
   list(REMOVE_DUPLICATES scripts)
   foreach(script IN LISTS scripts)
-    cmake_path(GET script STEM stem)
-    cmake_path(GET script PARENT_PATH prefix)
-    cmake_path(RELATIVE_PATH prefix BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
-    string(REPLACE / . prefix ${prefix})
-    canopy_register_test_files(${prefix} FILES ${script}
-      TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}} ${CANOPY_SCRIPT_TARGETS_${prefix}})
-    set(command ${Python3_EXECUTABLE} ${script})
-    if(NOT stem IN_LIST CANOPY_ONLINE_TESTS)
-      list(PREPEND command ${launcher})
-    endif()
     cmake_path(RELATIVE_PATH script BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests OUTPUT_VARIABLE file)
-    set(configurations "")
-    if(arg_CHECKS)
-      set(configurations CONFIGURATIONS Checks)
-    elseif(folder IN_LIST CANOPY_REALTIME_FOLDERS AND NOT file IN_LIST CANOPY_FIRST_TIER)
-      set(configurations CONFIGURATIONS All Checks)
-    endif()
-    add_test(NAME ${prefix}.${stem} ${configurations} COMMAND ${command})
-    set(environment
-      PYTHONPATH=${PROJECT_SOURCE_DIR}/scripts:${PROJECT_SOURCE_DIR}/tests
-      CANOPY_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
-      CANOPY_SOURCE_DIR=${PROJECT_SOURCE_DIR}
-      CANOPY_BUILD_DIR=${PROJECT_BINARY_DIR}
-      CANOPY_SANITIZE=${CANOPY_SANITIZE})
-    set_tests_properties(${prefix}.${stem} PROPERTIES
-      TIMEOUT ${CANOPY_SCRIPT_TIMEOUT} SKIP_RETURN_CODE 77 LABELS ${label} COST 10
-      ENVIRONMENT "${environment}")
+    cmake_path(GET file PARENT_PATH subfolder)
+    string(REPLACE / . subfolder ${subfolder})
+    canopy_add_test(${file} ${label} COMMAND ${Python3_EXECUTABLE} ${script}
+      TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}} ${CANOPY_SCRIPT_TARGETS_${subfolder}})
+    canopy_test_properties(COST 10 FILES ${file})
   endforeach()
 endfunction()
 

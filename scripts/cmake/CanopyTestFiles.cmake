@@ -1,27 +1,31 @@
 # Records the test files in test-files.tsv of the build directory, for `scripts/test PATH`. A row
-# has the file, the prefix of its tests' names, and the targets that they need.
+# has the file, the name of its test, and the targets that it needs. The functions take paths below
+# tests/.
 
-# canopy_register_test_files(<prefix> FILES <file>... [TARGETS <target>...])
-function(canopy_register_test_files prefix)
-  cmake_parse_arguments(arg "" "" "FILES;TARGETS" ${ARGN})
-  list(FILTER arg_FILES INCLUDE REGEX "_test\\.(cpp|py)$")
-  list(JOIN arg_TARGETS " " targets)
-  set_property(GLOBAL APPEND PROPERTY CANOPY_TEST_FILES ${arg_FILES})
-  foreach(file IN LISTS arg_FILES)
-    file(REAL_PATH ${file} file)
-    set_property(GLOBAL APPEND_STRING PROPERTY CANOPY_TEST_ROWS "${file}\t${prefix}\t${targets}\n")
-  endforeach()
+# canopy_test_name(<out> <file>): an unknown file is an error.
+function(canopy_test_name out file)
+  if(NOT EXISTS ${PROJECT_SOURCE_DIR}/tests/${file} OR NOT file MATCHES "^(.*_test)\\.(cpp|py)$")
+    message(FATAL_ERROR "There is no test tests/${file}.")
+  endif()
+  string(REPLACE / . name ${CMAKE_MATCH_1})
+  set(${out} ${name} PARENT_SCOPE)
 endfunction()
 
-# canopy_test_properties(<property> <value>... FILES <path>...)
-# Sets ctest properties of those Python tests that this build has. An unknown file is an error.
+# canopy_register_test_file(<file> <target>...)
+function(canopy_register_test_file file)
+  canopy_test_name(name ${file})
+  list(JOIN ARGN " " targets)
+  set_property(GLOBAL APPEND PROPERTY CANOPY_TEST_FILES ${PROJECT_SOURCE_DIR}/tests/${file})
+  file(REAL_PATH ${PROJECT_SOURCE_DIR}/tests/${file} path)
+  set_property(GLOBAL APPEND_STRING PROPERTY CANOPY_TEST_ROWS "${path}\t${name}\t${targets}\n")
+endfunction()
+
+# canopy_test_properties(<property> <value>... FILES <file>...)
+# Sets ctest properties of those tests that this build has.
 function(canopy_test_properties)
   cmake_parse_arguments(arg "" "" "FILES" ${ARGN})
   foreach(file IN LISTS arg_FILES)
-    if(NOT EXISTS ${PROJECT_SOURCE_DIR}/tests/${file} OR NOT file MATCHES "^(.*_test)\\.py$")
-      message(FATAL_ERROR "There is no Python test tests/${file}.")
-    endif()
-    string(REPLACE / . test ${CMAKE_MATCH_1})
+    canopy_test_name(test ${file})
     if(TEST ${test})
       set_tests_properties(${test} PROPERTIES ${arg_UNPARSED_ARGUMENTS})
     endif()

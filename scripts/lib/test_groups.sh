@@ -38,8 +38,6 @@ run_test_groups() {
         realtime_jobs=$cores
         in_turn=1
     fi
-    # Listing the tests writes GoogleTest's discovery files, which both groups then only read.
-    ctest --test-dir "$build" --show-only >/dev/null
     # Long or instrumented real-time tests keep every core busy, and the others would time out.
     if [[ $in_turn == 1 ]]; then
         run_test_group "$build" realtime 0 -L realtime -j "${CANOPY_TEST_JOBS:-$realtime_jobs}" "$@"

@@ -150,6 +150,8 @@ class Http(unittest.TestCase):
                 self.assertTrue(connection.closed())
 
     def test_a_client_that_hangs_up_never_swallows_a_message(self):
+        # With more threads, one could serve the send before another has seen the hang-up.
+        self.server = self.enterContext(Server("--anonymous", "--threads", 1))
         queue = self.make_queue()
         for _ in range(20):
             before = self.stats().get("ReceiveMessage", 0)
@@ -159,12 +161,9 @@ class Http(unittest.TestCase):
                        DEADLINE_S, 0)
             connection.socket.close()
             self.assertEqual(self.ask(send(queue))[0], 200)
-            deadline = time.monotonic() + DEADLINE_S
-            messages = []
-            while not messages:
-                self.assertLess(time.monotonic(), deadline)
-                _, _, body = self.ask(receive(queue, 1, VisibilityTimeout=1000))
-                messages = json.loads(body).get("Messages", [])
+            # This wait is shorter than the time for which a swallowed message would be hidden.
+            _, _, body = self.ask(receive(queue, 20, VisibilityTimeout=1000))
+            messages = json.loads(body)["Messages"]
             self.ask(request("DeleteMessage", json.dumps(
                 {"QueueUrl": queue_url(queue), "ReceiptHandle": messages[0]["ReceiptHandle"]})))
 

@@ -9,10 +9,9 @@ PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(sample NONE)
 include("{SOURCE}/scripts/cmake/CanopyTestFiles.cmake")
 set(CANOPY_STYLE_CHECKS ON)
-file(GLOB sources tests/tree/*.cpp)
-canopy_register_test_files(tree FILES ${{sources}} TARGETS tree_test)
-file(GLOB scripts tests/system/*.py)
-canopy_register_test_files(system FILES ${{scripts}} TARGETS canopyd canopy)
+canopy_register_test_file(tree/leaf_test.cpp tree_test)
+canopy_register_test_file(tree/branch_test.cpp tree_test)
+canopy_register_test_file(system/ring_test.py canopyd canopy)
 canopy_test_properties(COST 40 FILES system/ring_test.py)
 canopy_finish_test_files(${{PROJECT_SOURCE_DIR}}/tests)
 """
@@ -23,9 +22,8 @@ class Selection(unittest.TestCase):
         self.root = self.enterContext(temporary_folder()).resolve()
         self.build = self.root / "build"
         self.write("CMakeLists.txt", PROJECT)
-        self.write("tests/tree/leaf_test.cpp", "TEST(Leaf, Falls) {}\nTEST_P(\n  Sizes, Fit) {}\n")
-        self.write("tests/tree/branch_test.cpp", "TEST_F(LeafyBranch, Grows) {}\n")
-        for name in ("tests/system/ring_test.py", "src/tree/leaf.cpp", "src/tree/bark.cpp"):
+        for name in ("tests/tree/leaf_test.cpp", "tests/tree/branch_test.cpp",
+                     "tests/system/ring_test.py", "src/tree/leaf.cpp", "src/tree/bark.cpp"):
             self.write(name)
         self.assertEqual(self.configure().returncode, 0)
 
@@ -40,12 +38,9 @@ class Selection(unittest.TestCase):
     def select(self, path):
         return selection.select(self.root, self.build, [self.root / path])
 
-    def test_a_file_selects_its_own_cases_and_targets(self):
-        pattern, targets = self.select("tests/tree/leaf_test.cpp")
-        self.assertEqual(targets, ["tree_test"])
-        self.assertRegex("tree.Leaf.Falls", pattern)
-        self.assertRegex("tree.All/Sizes.Fit/3", pattern)
-        self.assertNotRegex("tree.LeafyBranch.Grows", pattern)
+    def test_a_file_selects_its_own_test_and_targets(self):
+        self.assertEqual(self.select("tests/tree/leaf_test.cpp"),
+                         (r"^tree\.leaf_test$", ["tree_test"]))
         self.assertEqual(self.select("tests/system"),
                          (r"^system\.ring_test$", ["canopy", "canopyd"]))
 

@@ -2,8 +2,10 @@
 
     python3 -m harness.checks.selection edited BUILD         updates BUILD/edited-sources.txt
     python3 -m harness.checks.selection tests BUILD PATH...  prints a ctest filter, then targets
+    python3 -m harness.checks.selection run BUILD FILTER ARG...  runs the one test that matches
 """
 
+import json
 import re
 import subprocess
 import sys
@@ -13,7 +15,6 @@ from harness.paths import SOURCE
 
 # A changed header recompiles each separate file, which is slower than one unity unit.
 EDITED_MAX = 24
-CASE = re.compile(r"^\s*(?:TYPED_)?TEST(?:_F|_P)?\(\s*(\w+),", re.MULTILINE)
 
 
 def record_edited_sources(root: Path, build: Path) -> None:
@@ -50,31 +51,36 @@ def tests_for(root: Path, path: Path, registered: list[Path]) -> list[Path]:
 
 
 def select(root: Path, build: Path, paths: list[Path]) -> tuple[str, list[str]]:
-    """Returns the filter and the targets. Files that share a GoogleTest suite run together."""
+    """Returns the filter and the targets."""
     rows = (line.split("\t") for line in (build / "test-files.tsv").read_text().splitlines())
-    registered = {Path(file): (prefix, targets.split()) for file, prefix, targets in rows}
+    registered = {Path(file): (name, targets.split()) for file, name, targets in rows}
     patterns: set[str] = set()
     targets: set[str] = set()
     for path in paths:
         for file in tests_for(root, path.resolve(), list(registered)):
-            prefix, needed = registered[file]
+            name, needed = registered[file]
+            patterns.add(f"^{re.escape(name)}$")
             targets.update(needed)
-            if file.suffix == ".py":
-                patterns.add(rf"^{prefix}\.{file.stem}$")
-                continue
-            for suite in CASE.findall(file.read_text()):
-                patterns.update([rf"^{prefix}\.{suite}[./]", rf"^{prefix}\.[^.]*/{suite}\."])
-    if not patterns:
-        raise ValueError("these files define no test cases")
     return "|".join(sorted(patterns)), sorted(targets)
 
 
-def main(action: str, build: str, *paths: str) -> int:
+def run_alone(build: str, pattern: str, *arguments: str) -> int:
+    """Runs one test as ctest would, but with further arguments and without capturing its output."""
+    [test] = json.loads(subprocess.check_output(
+        ["ctest", "--test-dir", build, "-C", "Checks", "-R", pattern, "--show-only=json-v1"]
+    ))["tests"]
+    properties = {each["name"]: each["value"] for each in test["properties"]}
+    return subprocess.call(["env", *properties["ENVIRONMENT"], *test["command"], *arguments])
+
+
+def main(action: str, build: str, *words: str) -> int:
     if action == "edited":
         record_edited_sources(SOURCE, Path(build))
         return 0
+    if action == "run":
+        return run_alone(build, *words)
     try:
-        pattern, targets = select(SOURCE, Path(build), [Path(path) for path in paths])
+        pattern, targets = select(SOURCE, Path(build), [Path(path) for path in words])
     except ValueError as error:
         print(f"test: {error}", file=sys.stderr)
         return 2

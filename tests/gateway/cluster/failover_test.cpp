@@ -15,13 +15,6 @@ class Failover : public testing::Test {
   Failover() { spdlog::set_level(spdlog::level::off); }
   ~Failover() override { spdlog::set_level(level_); }
 
-  static bool finds(std::string_view kind, const Safeguards& safeguards, std::uint64_t first = 1) {
-    for (std::uint64_t seed = first; seed <= 200; ++seed)
-      for (const std::string& violation : simulate_failover(seed, safeguards).violations)
-        if (violation.starts_with(kind)) return true;
-    return false;
-  }
-
  private:
   const spdlog::level::level_enum level_ = spdlog::get_level();
 };
@@ -53,19 +46,6 @@ TEST_F(Failover, ASeedDeterminesTheRun) {
   const FailoverResult second = simulate_failover(7);
   EXPECT_EQ(std::tie(first.commits, first.acknowledged, first.missing, first.migrations),
             std::tie(second.commits, second.acknowledged, second.missing, second.migrations));
-}
-
-TEST_F(Failover, FindsASilentLossIfNobodyChecksTheLog) {
-  EXPECT_TRUE(finds("unreported", {.checks_for_loss = false}));
-}
-
-TEST_F(Failover, FindsADestroyedPartitionIfOwnersKeepTheirStoresOpen) {
-  // Without these safeguards, seed 4 runs for half a minute.
-  EXPECT_TRUE(finds("damaged", {.checks_files = false, .checks_server = false}, 5));
-}
-
-TEST_F(Failover, FindsAnUndeliveredMessageIfOwnersResumeOnAnotherServer) {
-  EXPECT_TRUE(finds("undelivered", {.checks_server = false}));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "support/cluster/cluster.hpp"
 #include "support/cluster/figures.hpp"
+#include "support/full_run.hpp"
 #include "support/scratch_directory.hpp"
 
 namespace canopy::system_test {
@@ -44,7 +45,10 @@ TEST(Ring, OfNineStartedAtOnceHasNoIsland) { expect_one_ring(9, seconds(15)); }
 
 TEST(Ring, OfFiftyStartedAtOnce) { expect_one_ring(50, seconds(15) * slowness); }
 
-TEST(Ring, OfAHundredStartedAtOnce) { expect_one_ring(100, seconds(40) * slowness); }
+TEST(Ring, OfAHundredStartedAtOnce) {
+  if (!full_run()) GTEST_SKIP() << "needs --full";
+  expect_one_ring(100, seconds(40) * slowness);
+}
 
 TEST(Ring, WithSmallDigitsAndLeafSets) {
   Cluster cluster({"--digit-bits", "2", "--leaf-set", "4"});

@@ -305,7 +305,9 @@ class SlowMemberTest : public testing::Test {
   std::uint64_t stopped_until_ = 0;
 };
 
+// tests/sim/cluster has these two in virtual time, except for their bound on resident memory.
 TEST_F(SlowMemberTest, ALeafThatIsStoppedHarmsNobody) {
+  if (!full_run()) GTEST_SKIP() << "needs --full";
   ASSERT_NO_FATAL_FAILURE(grow());
   load_for(before_time);
   const auto stopped = leaf();
@@ -327,6 +329,7 @@ TEST_F(SlowMemberTest, ALeafThatIsStoppedHarmsNobody) {
 }
 
 TEST_F(SlowMemberTest, AForwarderThatIsStoppedCostsThoseBelowItAPause) {
+  if (!full_run()) GTEST_SKIP() << "needs --full";
   ASSERT_NO_FATAL_FAILURE(grow());
   for (const Stream& stream : streams_) {
     ASSERT_NE(daemon_named(cluster_[publisher].tree(stream.name()).at(0).peer.name), forwarder);
