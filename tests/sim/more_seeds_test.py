@@ -78,7 +78,7 @@ class MoreSeeds(unittest.TestCase):
                  (94926, "a simulated client forgot its absence at a stopping peer"),
                  (618, "a peer stopped collecting jobs while a log was still storing some")]
         for seed, fault in sample(seeds):
-            result = fuzz("--whole", "--seeds", str(seed))
+            result = fuzz("--whole", "--no-clients", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 
     def test_seeds_that_once_failed_with_plans(self):

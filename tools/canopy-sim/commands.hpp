@@ -81,6 +81,7 @@ struct FuzzCommand {
   bool patterns = false;
   bool turnover = false;
   bool names = false;
+  bool no_clients = false;
   bool plans = false;
   std::string seeds;
   std::string trace;

@@ -39,14 +39,14 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 }
 
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
-  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}", seed,
+  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}{5}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
                      command.names      ? " --names"
                      : command.turnover ? " --turnover"
                      : command.patterns ? " --whole"
                      : command.overload ? " --overload"
                                         : "",
-                     command.plans ? " --plans" : "");
+                     command.plans ? " --plans" : "", command.no_clients ? " --no-clients" : "");
 }
 
 // A failed assertion aborts: its seed is said first.
@@ -183,13 +183,13 @@ int run(const FuzzCommand& command) {
     const double of_all = static_cast<double>(range.last - range.first + 1);
     bar.show("fuzzing", static_cast<double>(seed - range.first) / of_all);
     prepare_for_abort(command, seed);
-    sim::FuzzOutcome outcome =
-        sim::run_fuzz({seed, command.hard, command.encode, trace.stream(), command.overload,
-                       command.plans, command.patterns, command.turnover, command.names});
+    sim::FuzzOutcome outcome = sim::run_fuzz({seed, command.hard, command.encode, trace.stream(),
+                                              command.overload, command.plans, command.patterns,
+                                              command.turnover, command.names, command.no_clients});
     if (command.twice && outcome.findings.empty()) {
-      const auto again =
-          sim::run_fuzz({seed, command.hard, command.encode, nullptr, command.overload,
-                         command.plans, command.patterns, command.turnover, command.names});
+      const auto again = sim::run_fuzz({seed, command.hard, command.encode, nullptr,
+                                        command.overload, command.plans, command.patterns,
+                                        command.turnover, command.names, command.no_clients});
       if (again.trace_hash != outcome.trace_hash) {
         outcome.findings.emplace_back("a second run has another trace hash");
       }

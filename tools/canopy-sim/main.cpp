@@ -427,6 +427,8 @@ void add_fuzz_command(cli::Command program, int& status) {
               "Run only the part of each seed that replaces all peers and checks the groups");
   parser.flag("--names", command->names,
               "Check instead that groups keep their rights and modes in cuts and power failures");
+  parser.flag("--no-clients", command->no_clients,
+              "Let all applications embed their peers, instead of using daemons too");
   parser.flag("--plans", command->plans, "Use relay plans for all traffic, however little");
   parser.flag("--hard", command->hard,
               "Add long partitions and hangs, repeated root failures, message streams, slow\n"

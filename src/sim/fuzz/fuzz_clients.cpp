@@ -2,14 +2,16 @@
 
 namespace canopy::sim {
 
-FuzzClients::FuzzClients(ClientCluster& cluster, std::uint64_t seed)
-    : cluster_(cluster), random_(seed * 5 + 4), count_(2 * random_.below(4)) {}
+FuzzClients::FuzzClients(ClientCluster& cluster, const FuzzOptions& options)
+    : cluster_(cluster),
+      random_(options.seed * 5 + 4),
+      count_(options.without_clients ? 0 : 2 * random_.below(4)) {}
 
 NodeIndex FuzzClients::any_node() { return static_cast<NodeIndex>(random_.below(cluster_.size())); }
 
 void FuzzClients::start() {
   while (clients_.size() < count_) add_client();
-  cluster_.run_for(std::chrono::seconds(1));
+  if (count_ != 0) cluster_.run_for(std::chrono::seconds(1));
 }
 
 void FuzzClients::add_client() {

@@ -3,13 +3,14 @@
 #pragma once
 
 #include "sim/clients/virtual_client.hpp"
+#include "sim/fuzz/fuzz_run.hpp"
 
 namespace canopy::sim {
 
 class FuzzClients {
  public:
-  // A quarter of the seeds have no clients.
-  FuzzClients(ClientCluster& cluster, std::uint64_t seed);
+  // A quarter of the seeds have no clients anyway.
+  FuzzClients(ClientCluster& cluster, const FuzzOptions& options);
 
   void start();
   // Both return false if no client takes this one.

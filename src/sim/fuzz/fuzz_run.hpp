@@ -30,6 +30,7 @@ struct FuzzOptions {
   bool patterns_only = false;     // see fuzz_whole.hpp
   bool turnover_only = false;     // see fuzz_turnover.hpp
   bool names_only = false;        // see fuzz_names.hpp
+  bool without_clients = false;   // see fuzz_clients.hpp
 };
 
 struct FuzzOutcome {

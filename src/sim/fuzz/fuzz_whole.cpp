@@ -26,7 +26,7 @@ class WholeRun {
         route_random_(options.seed * 3 + 2),
         load_random_(~options.seed),
         cluster_(make_config(options)),
-        clients_(cluster_, options.seed) {
+        clients_(cluster_, options) {
     if (options.patterns_only && options.trace)
       cluster_.simulation().trace().write_to(*options.trace);
   }

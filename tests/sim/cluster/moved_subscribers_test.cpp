@@ -35,6 +35,21 @@ TEST_F(MovedSubscribers, AWorkerThatMovesJustBeforeAPartitionHealsIsTold) {
   expect_told(subscriber);
 }
 
+TEST_F(MovedSubscribers, ALogsWorkerThatJoinsInAPartitionIsToldOfASubject) {
+  start(6);
+  ASSERT_FALSE(cluster->create(0, "log", {GroupMode::durable, {}, "subject.*"}));
+  cluster->send(1, {"subject.x"});
+  cluster->run_for(1s);
+  cluster->cut({5}, 40s);
+  cluster->run_for(8s);
+  const VirtualSubscriber& worker = join(5, "log", {.queue_group = "q"});
+  cluster->run_for(5s);
+  cluster->send(1, {"subject.x"});
+  cluster->run_for(30s);
+  EXPECT_TRUE(all_acknowledged());
+  expect_told(worker);
+}
+
 // The pattern makes publishers skip every group that the interest table does not list.
 TEST_F(MovedSubscribers, AMemberMissesNothingIfItsGroupGetsANewRootWhileItIsAway) {
   start(5);

@@ -372,6 +372,21 @@ TEST(StandardQueue, AReceiveWhoseAnswerWasLostIsUndone) {
   EXPECT_EQ(again[0].attributes.at("ApproximateReceiveCount"), "1");
 }
 
+TEST(StandardQueue, ALostReceiveIsAlsoUndoneAfterItsVisibilityTimeout) {
+  Loop loop;
+  loop.create("q");
+  loop.send("q", "m");
+  const auto lost = loop.receive("q", 1, 1);
+  loop.advance(1'000);
+  loop.machine->give_back(named("q"), {lost[0].receipt_handle}, loop.now(), loop);
+  loop.settle();
+  const auto again = loop.receive("q", 10);
+  ASSERT_EQ(again.size(), 1U);
+  EXPECT_EQ(again[0].attributes.at("ApproximateReceiveCount"), "1");
+  EXPECT_TRUE(loop.receive("q", 10).empty());
+  EXPECT_EQ(loop.counts("q"), (Texts{"0", "1", "0"}));
+}
+
 TEST(StandardQueue, RemembersReceivesOfReturnedMessagesOverARestart) {
   Loop loop;
   loop.create("q");
