@@ -8,8 +8,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable, end='')"
   OUTPUT_VARIABLE Python3_EXECUTABLE COMMAND_ERROR_IS_FATAL ANY)
 
-# Test files reuse many local names, which would clash in larger batches.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+# Each unit instantiates the same templates again, and a larger one would need too much memory.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 48)
 
 # The disks, logs and stores in tests/support, which inject faults.
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)

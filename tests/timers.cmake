@@ -13,18 +13,24 @@ set(CANOPY_FAILURE_DETECTION_TESTS
   system/cluster/chaos_test.py
   system/cluster/confirmed_changes_test.py
   system/cluster/created_names_cut_test.py
+  system/cluster/created_names_test.py
   system/cluster/front_ends_test.py
   system/cluster/identity_test.cpp
+  system/cluster/life_cycle_test.py
   system/cluster/minority_test.py
   system/cluster/ring_test.cpp
   system/cluster/single_failure_test.py
+  system/cluster/turnover_test.py
+  system/cluster/turnover_traffic_test.py
   system/console/diagnosis_network_test.py
   system/console/diagnosis_test.py
   system/durable/durable_split_test.py
   system/groups/access_test.cpp
   system/groups/canopy_members_test.py
+  system/groups/presence_test.cpp
   system/groups/slow_member_test.cpp
   system/groups/tracked_test.cpp
+  system/http/cluster_lists_test.py
   system/nats/outage_test.py
   system/queues/broken_link_test.py
   system/scale/short_outage_test.py)

@@ -46,7 +46,8 @@ class SlowLink(PythonCase):
         down = waiting.subscribe("down")
         for number in range(14):
             steady.publish("down", str(number))
-            waiting.publish("up", str(number))
+            # The client moves, and both daemons then publish what the first had not answered.
+            waiting.publish("up", str(number), id=str(number))
             time.sleep(1)
             if number == 1:
                 suspend(pausing.process)

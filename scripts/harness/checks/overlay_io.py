@@ -19,7 +19,7 @@ OTHER_HEADERS = re.compile(r"overlay/|base/(?!user_file)|canopy/|fmt/(core|forma
 
 C_FUNCTIONS = re.compile(
     r"(__)?(mem[a-z]+|str[a-z_]+|bcmp|v?snprintf)(_chk)?|exp2?|expm1|ldexp|log2?|pow|sqrt|ceil"
-    r"|floor|l*round|_GLOBAL_OFFSET_TABLE_|_Unwind_Resume|__(cxa|gxx|stack_chk|aarch64)_\w+"
+    r"|abort|floor|l*round|_GLOBAL_OFFSET_TABLE_|_Unwind_Resume|__(cxa|gxx|stack_chk|aarch64)_\w+"
     r"|__[a-z]+[dt]i[234]"
     r"|__(assert_fail|dso_handle|dynamic_cast|libc_single_threaded|tls_get_addr)")
 CPP_PREFIX = re.compile(r"^(typeinfo|vtable) for ")
