@@ -65,8 +65,8 @@ set(CANOPY_FIRST_TIER
   system/topics/topic_delivery_test.py
   system/topics/topic_http_test.py)
 # The programs that they and the simulator's tests start.
-set(CANOPY_FIRST_TIER_PROGRAMS canopyd canopy canopy_c canopy-sim embedding_example
-  gateway_test_server)
+set(CANOPY_FIRST_TIER_PROGRAMS canopyd canopy canopy_c canopy-sim coroutines_example
+  embedding_example gateway_test_server)
 
 # All other tests run, except for these. They simulate large rings or saturated links, try further
 # seeds, or check that a simulation finds a missing safeguard.
