@@ -149,7 +149,8 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         for replay in range(40):
             await client.send("subscribe", group="log", subscription=f"r{replay}",
                               **{"from": "earliest"})
-        until(lambda: peer.ok("/v1/status")["subscriptions"] == others + 40)
+        # The daemon may still be making subscriptions of its own.
+        until(lambda: peer.ok("/v1/status")["subscriptions"] >= others + 40)
         time.sleep(1)  # the client reads nothing, while the replays fill their queues
         for _ in range(20):
             peer.publish("live", "y" * 20_000, "?ack=members")
