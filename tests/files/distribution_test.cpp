@@ -123,6 +123,19 @@ TEST(Distribution, AReceiverThatStaysAwayIsNamed) {
   EXPECT_EQ(sent.receivers.at(1).state, TransferState::complete);
 }
 
+TEST(Distribution, AHostThatIsNotCurrentIsNamedEvenIfItRestartsAsTheTransferEnds) {
+  Fleet fleet(2);
+  fleet.hosts[0].disk->difference = "'data' differs";
+  const auto& sender = fleet.send({{"data", "x"}});
+  fleet.run_until([&] { return !sender.job || !sender.job->transfers().at(0).problem.empty(); });
+  ASSERT_TRUE(sender.job);
+  fleet.loss = 1;  // The sender goes on repeating its last announcement.
+  fleet.start(0);
+  const FileTransfer sent = fleet.finish(sender);
+  EXPECT_EQ(sent.problem, "1 of 2 receivers are not current");
+  EXPECT_EQ(sent.warnings, std::vector<std::string>{"0 is not current: 'data' differs"});
+}
+
 TEST(Distribution, ManyLateReceiversShareASecondRound) {
   Fleet fleet(0);
   const auto& sender = fleet.send(fleet.large);

@@ -89,7 +89,7 @@ struct MemoryDestination final : Destination {
       Receipt& written = disk.stored[listing.names_hash()] = receipt;
       for (std::uint64_t i = 0; i < manifest->pages(); ++i)
         *written.add_pages() = manifest->page(i);
-      return {};
+      return {.may_differ = !disk.difference.empty()};
     }
     void discard() override { partial.clear(); }
 
@@ -118,7 +118,7 @@ struct MemoryDestination final : Destination {
   bool has(const std::string& name) override { return installed.contains(name); }
   Differences compare(const Manifest& manifest, const Names& /*skipped*/,
                       bool /*is_thorough*/) override {
-    if (installed.contains(manifest.listing().path(0))) return {};
+    if (installed.contains(manifest.listing().path(0))) return {.text = difference};
     return {.text = "missing", .lacks_entries = true, .is_repairable = true};
   }
   BlockReader reader(const Manifest& manifest, bool /*installed_only*/) override {
@@ -144,6 +144,7 @@ struct MemoryDestination final : Destination {
   };
 
   bool keeps = false;
+  std::string difference;  // what a comparison finds in an installed tree
   std::map<std::string, Version> versions;  // by content hash
   std::map<Marks, Names> marked;
   FileSet installed;

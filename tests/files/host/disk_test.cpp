@@ -135,6 +135,17 @@ TEST_F(FileDisk, AFileThatTheHostChangesAfterItWasReadStays) {
   EXPECT_EQ(get("into/tree/file"), "own");
 }
 
+TEST_F(FileDisk, AThoroughComparisonFindsAChangedMode) {
+  put("tree/program", "x");
+  fs::permissions(root / "tree/program", fs::perms::owner_all);
+  stage();
+  staging->install({});
+  const SignedManifest sent(*open_source({.paths = {root / "tree"}}));
+  EXPECT_EQ(destination->compare(*sent.manifest, {}, true).text, "");
+  fs::permissions(root / "into/tree/program", fs::perms::owner_exec, fs::perm_options::remove);
+  EXPECT_NE(destination->compare(*sent.manifest, {}, true).text, "");
+}
+
 TEST_F(FileDisk, AnIdenticalFileThatChangesBeforeTheEndIsAnError) {
   put("tree/file", "same");
   put("into/tree/file", "same");
