@@ -59,7 +59,7 @@ if(CANOPY_QUICK_BUILD)
   canopy_static_library(canopy_simulation_optimised ${rest})
   target_link_libraries(canopy_simulation_optimised PUBLIC canopy_scribe)
   # As one unit, it would need too much memory.
-  set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 120)
+  set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 132)
   # The tests need that copy anyway, so they save compiling the plain one.
   if(CANOPY_OPTIMISE_OVERLAY)
     set_target_properties(canopy_overlay_plain PROPERTIES SOURCES ${CANOPY_EMPTY_SOURCE})

@@ -10,6 +10,9 @@ execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executab
 
 # Each unit instantiates the same templates again, and a larger one would need too much memory.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 48)
+if(CANOPY_QUICK_BUILD)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+endif()
 
 # The disks, logs and stores in tests/support, which inject faults.
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
@@ -99,11 +102,12 @@ canopy_precompile(canopy_test_std_headers HEADERS ${CANOPY_STD_HEADERS} <gtest/g
   OPTIONS ${CANOPY_TEST_OPTIONS} LIBS GTest::gtest)
 canopy_reuse_precompiled(canopy_test_std_headers base_test wire_test pastry_test scribe_test
   store_test queue_test aws_test http_test nats_test connection_test sim_test files_test
-  canopy_test_main)
+  canopy_test_main canopy_test_support)
 canopy_precompile(canopy_test_asio_headers HEADERS ${CANOPY_ASIO_HEADERS} <gtest/gtest.h>
   OPTIONS ${CANOPY_TEST_OPTIONS} LIBS GTest::gtest)
 canopy_reuse_precompiled(canopy_test_asio_headers io_test links_test node_test storage_test
-  gateway_test clients_test tools_test system_test compat_test web_test client_test)
+  gateway_test gateway_test_server clients_test tools_test system_test
+  compat_test web_test client_test)
 
 # These compute for minutes.
 if(CANOPY_QUICK_BUILD)

@@ -64,6 +64,11 @@ if(PROJECT_IS_TOP_LEVEL)
   add_subdirectory(bench/fanout EXCLUDE_FROM_ALL)
 endif()
 
+# The tests start the command many thousand times, and loading these would take two fifths of a run.
+if(CANOPY_QUICK_BUILD)
+  target_link_options(canopy PRIVATE -l:libssl.a -l:libcrypto.a -l:libprotobuf-lite.a)
+endif()
 # Symbol lookup is a quarter of the command's start-up, and most lookups end in these libraries.
-target_link_options(canopy PRIVATE $<TARGET_FILE:OpenSSL::Crypto>
+target_link_options(canopy PRIVATE
+  $<$<NOT:$<BOOL:${CANOPY_QUICK_BUILD}>>:$<TARGET_FILE:OpenSSL::Crypto>>
   $<$<NOT:$<BOOL:${CANOPY_PRIVATE_RUNTIME}>>:-lstdc++>)

@@ -33,7 +33,7 @@ run_test_groups() {
     shift
     cores=$(nproc)
     # More would starve the daemons, whose timers assume that they get a core promptly.
-    realtime_jobs=$((cores + 2))
+    realtime_jobs=$((cores + 3))
     if grep -qs '^CANOPY_SANITIZE:STRING=.' "$build/CMakeCache.txt"; then
         realtime_jobs=$cores
         in_turn=1

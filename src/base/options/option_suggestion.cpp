@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <utility>
 
 #include "base/words.hpp"
@@ -48,7 +49,14 @@ std::string suggest_variable(std::string_view name, std::string_view value,
     return *synonym;
   // Two edits turn a short word into an unrelated one.
   const std::size_t edits_max = name.size() <= variable_prefix_size + 5 ? 1 : 2;
-  const std::string_view nearest = nearest_word(name, known);
+  // This runs at every start, for each unknown variable, and most names need no comparison.
+  const auto has_similar_size = [&](const std::string& candidate) {
+    return candidate.size() + edits_max >= name.size() &&
+           candidate.size() <= name.size() + edits_max;
+  };
+  const auto similar =
+      known | std::views::filter(has_similar_size) | std::ranges::to<std::vector>();
+  const std::string_view nearest = nearest_word(name, similar);
   if (!nearest.empty() && edit_distance(name, nearest) <= edits_max) return std::string(nearest);
   std::string best;
   for (const std::string& candidate : known) {
