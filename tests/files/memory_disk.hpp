@@ -144,7 +144,7 @@ struct MemoryDestination final : Destination {
   };
 
   bool keeps = false;
-  std::string difference;  // what a comparison finds in an installed tree
+  std::string difference;                   // what a comparison finds in an installed tree
   std::map<std::string, Version> versions;  // by content hash
   std::map<Marks, Names> marked;
   FileSet installed;
