@@ -128,7 +128,10 @@ class Embedded(Peers, ClusterCase):
         store = self.peer("store", gateway=True, data=True)
         self.create_definitions(store)
         store.kill()
-        shutil.rmtree(pathlib.Path(store.command[store.command.index("--data") + 1], "groups"))
+        data = pathlib.Path(store.command[store.command.index("--data") + 1])
+        shutil.rmtree(data / "groups")
+        # It may not have the deletion yet, and only the removed files would correct that.
+        (data / "names.log").unlink()
         self.restart(store)
         self.check_definitions(store)
 
