@@ -69,10 +69,11 @@ set(CANOPY_FIRST_TIER_PROGRAMS canopyd canopy canopy_c canopy-sim coroutines_exa
   embedding_example gateway_test_server)
 
 # All other tests run, except for these. They simulate large rings or saturated links, try further
-# seeds, or check that a simulation finds a missing safeguard.
+# seeds, compare compilers, or check that a simulation finds a missing safeguard.
 set(CANOPY_LONG_SIMULATIONS
   gateway/cluster/failover_safeguards_test.cpp
   sim/churn_test.py
+  sim/compilers_test.py
   sim/disaster_test.py
   sim/experiments/distant_links_test.cpp
   sim/experiments/many_names_test.cpp

@@ -33,7 +33,6 @@ report_run() {
     printf '\nSlowest tests:\n'
     list_slowest_tests 20 $record/*.log
     printf '\nPhases:\n'
-    awk '{ print; total += $1 } END { printf "\nTotal Test time (real) = %d sec\n", total }' \
-        $record/phases
+    awk '{ print; total += $1 } END { printf "%7d s  in all\n\n", total }' $record/phases
     summarize_tests $record/*.log
 }
