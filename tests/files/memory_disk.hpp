@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <ranges>
 
 #include "base/random.hpp"
 #include "files/env.hpp"
@@ -106,9 +107,7 @@ struct MemoryDestination final : Destination {
     return std::make_shared<Area>(*this, request.manifest, request.skipped);
   }
   std::vector<Receipt> receipts() override {
-    std::vector<Receipt> all;
-    for (const auto& [names, receipt] : stored) all.push_back(receipt);
-    return all;
+    return stored | std::views::values | std::ranges::to<std::vector>();
   }
   void forget(const Offer& offer) override { stored.erase(offer.names_hash()); }
   Names marks(Marks kind) override { return marked[kind]; }
@@ -129,6 +128,7 @@ struct MemoryDestination final : Destination {
   }
   std::vector<Offer> kept() override {
     std::vector<Offer> all;
+    all.reserve(versions.size());
     for (const auto& [hash, version] : versions) all.push_back(version.offer);
     return all;
   }
