@@ -92,20 +92,6 @@ class WorkerStopTest(WorkerCase):
         killed.kill()
         self.assert_done_once(jobs, other)
 
-    def test_the_last_worker_reports_what_is_lost(self):
-        for join, publish in self.ways():
-            before = self.counter(self.last, "work.discarded")
-            worker = self.subscribe(self.last, *join, *SLOW, "--fail-on-loss", "--json")
-            jobs = self.send(2000, *publish)
-            self.stop(worker, status=1)
-            _, *done, event = self.done(worker)
-            lost = len(jobs) - len(done)
-            self.assertEqual(json.loads(event)["count"], lost)
-            self.assertIn(f"{lost} messages lost", worker.err.read_text())
-            self.assertEqual(self.counter(self.last, "work.discarded") - before, lost)
-            until(lambda: re.search(f"{self.group}'.*discarded {lost} ", self.last.output()),
-                  "the log line")
-
     def test_a_stopped_worker_reports_the_jobs_that_were_dropped_behind_its_backlog(self):
         leaver = self.subscribe(self.last, "--queue-group", self.group, *HUNG, "--flow", "drop",
                                 "--fail-on-loss")
@@ -114,21 +100,6 @@ class WorkerStopTest(WorkerCase):
         self.stop(leaver, status=1)
         lost = sum(map(int, re.findall(r"(\d+) messages? lost", leaver.err.read_text())))
         until(lambda: len(self.done(leaver, other)) == len(jobs) - lost, "the other jobs")
-
-    def test_jobs_that_are_left_undone_after_a_deletion_are_counted(self):
-        before = self.counter(self.last, "work.discarded")
-        for command in (), SLOW, HUNG:
-            self.canopy(self.first, "create", self.group)
-            worker = self.subscribe(self.last, *command)
-            delay_background_threads(worker)
-            jobs = self.send(7, "--to-one")
-            self.canopy(self.first, "delete", self.group)
-            if command != HUNG:
-                self.assertEqual(worker.wait(DEADLINE_S), 1)
-                self.assert_done_once(jobs, worker)
-        worker.terminate()
-        self.await_text(worker, "7 messages lost")
-        until(lambda: self.counter(self.last, "work.discarded") - before == 7, "the count")
 
     def responder(self, *options):
         process = self.spawn(self.last.client("reply", self.group, *options),
@@ -192,6 +163,40 @@ class WorkerStopTest(WorkerCase):
             with open(worker.stdout.fileno(), closefd=False) as lines:
                 self.assertCountEqual([lines.readline().strip() for _ in jobs], jobs)
             self.await_text(worker, "rejoined")
+
+
+class DiscardedWorkTest(WorkerCase):
+    """These need their own ring, because a daemon has one counter for all groups. It would also
+    count the jobs of the workers that other tests have killed, once their time runs out."""
+
+    def test_the_last_worker_reports_what_is_lost(self):
+        for join, publish in self.ways():
+            before = self.counter(self.last, "work.discarded")
+            worker = self.subscribe(self.last, *join, *SLOW, "--fail-on-loss", "--json")
+            jobs = self.send(2000, *publish)
+            self.stop(worker, status=1)
+            _, *done, event = self.done(worker)
+            lost = len(jobs) - len(done)
+            self.assertEqual(json.loads(event)["count"], lost)
+            self.assertIn(f"{lost} messages lost", worker.err.read_text())
+            self.assertEqual(self.counter(self.last, "work.discarded") - before, lost)
+            until(lambda: re.search(f"{self.group}'.*discarded {lost} ", self.last.output()),
+                  "the log line")
+
+    def test_jobs_that_are_left_undone_after_a_deletion_are_counted(self):
+        before = self.counter(self.last, "work.discarded")
+        for command in (), SLOW, HUNG:
+            self.canopy(self.first, "create", self.group)
+            worker = self.subscribe(self.last, *command)
+            delay_background_threads(worker)
+            jobs = self.send(7, "--to-one")
+            self.canopy(self.first, "delete", self.group)
+            if command != HUNG:
+                self.assertEqual(worker.wait(DEADLINE_S), 1)
+                self.assert_done_once(jobs, worker)
+        worker.terminate()
+        self.await_text(worker, "7 messages lost")
+        until(lambda: self.counter(self.last, "work.discarded") - before == 7, "the count")
 
 
 class RollingRestartTest(WorkerCase):
