@@ -63,6 +63,7 @@ class ControlSink final : public clients::Sink {
     // The messages of a log with subjects have their own names, like those of a pattern.
     answer.set_named(pattern_ || detail::SubscriptionReader::of(subscription).has_subjects());
     answer.set_new_consumer_at(detail::SubscriptionReader::of(subscription).new_consumer_at());
+    answer.set_log_end(detail::SubscriptionReader::of(subscription).log_end());
     const auto start = detail::SubscriptionReader::of(subscription).member_start();
     answer.set_jobs_have_waited(start.have_jobs_waited);
     answer.set_may_be_unknown(start.may_be_unknown);

@@ -3,7 +3,6 @@
 #include "base/error_text.hpp"
 #include "node/client/connection/reconnecting.hpp"
 #include "node/client/join_terms.hpp"
-#include "node/client/verb_results.hpp"
 
 namespace canopy::client {
 namespace {
@@ -124,11 +123,8 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
     queue_->skip_to(
         {}, mark() ? mark() : wire::CursorMark{wire::CursorMark::begins, 0, uplink_.wall_now()});
   if (queue_ && terms_.rejoined) terms_.rejoined(mode_of(answer.joined().mode()));
+  if (log_end_ == 0 && !options_.until) log_end_ = answer.joined().log_end();
   if (queue_) return;
-  if (options_.until_end && !options_.until)
-    uplink_.connection().start(
-        verb_request("history", {join_.name(), join_.creator()}, options_.token),
-        weakly(&RemoteSubscription::on_history));
   abandoned_->group = join_.name();
   const auto abandoned = [&publisher = context_.publisher, host = context_.host, member = options_,
                           left = abandoned_](const Jobs& jobs) {
@@ -151,12 +147,6 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
   queue_->on_end(
       [leave = posting(&RemoteSubscription::leave)] { leave(std::uncaught_exceptions() != 0); });
   std::exchange(joined_, nullptr)->complete({}, Subscription(queue_));
-}
-
-// A token may lack the right to ask. The end at the time of each Join then applies.
-void RemoteSubscription::on_history(const control::AnswerEnvelope& answer, bool more) {
-  if (more || answer.header.has_failure()) return;
-  if (const auto history = read_result({&answer, 1}, history_in)) log_end_ = history->last;
 }
 
 bool RemoteSubscription::retries(const control::Failure& failure) {

@@ -70,7 +70,6 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   void on_interrupted();
   void on_answer(const control::AnswerEnvelope& answer);
   void on_joined(const control::Answer& answer);
-  void on_history(const control::AnswerEnvelope& answer, bool more);
   void on_failure(error_code error);
   void on_messages(const control::AnswerEnvelope& answer);
   void on_notice(const control::Answer& answer);

@@ -96,6 +96,23 @@ TEST_F(ResumingClients, AReplayKeepsItsEndAtAnotherDaemon) {
   EXPECT_FALSE(reader.record().error);
 }
 
+TEST_F(ResumingClients, AReplayKeepsItsEndIfItsDaemonCrashesRightAfterTheJoin) {
+  ASSERT_FALSE(cluster->create(0, "log", {GroupMode::durable}));
+  for (int count = 0; count < 300; ++count) cluster->send(0, {"log"}, {.bytes = 1000});
+  run_until([&] { return all_acknowledged(); });
+  ClientSubscriber& reader =
+      local(2).subscribe("log", {.queue_messages_max = 10, .replays = true, .until_end = true});
+  run_until([&] { return reader.is_reading(); });
+  end_daemon(2, Ending::kill);
+  cluster->send(0, {"log"});
+  run_until([&] { return all_acknowledged(); });
+  start_daemon(2);
+  cluster->run_for(10s);
+  EXPECT_TRUE(reader.record().has_resumed);
+  EXPECT_EQ(numbers(reader).size(), 300U);
+  EXPECT_FALSE(reader.is_reading());
+}
+
 TEST_F(ResumingClients, OneWithoutPositionsIsToldOfItsAbsence) {
   const ClientSubscriber& reader = subscribe(remote({2, 3}), "g", {.positions = false});
   end_daemon(2, Ending::kill);

@@ -181,6 +181,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
   ahead_->resume(answer);
   if (join_) subscription_->set_has_subjects(answer.has_subjects());
   if (answer.new_consumer()) subscription_->set_new_consumer_at(next);
+  if (join_ && options_.until_end) subscription_->set_log_end(head.last());
   set_end(head);
   first_at_open_ = head.first();
   if (multicast_while_opening_) progress_->poll();

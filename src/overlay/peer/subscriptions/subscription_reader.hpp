@@ -85,6 +85,8 @@ class SubscriptionReader {
   bool has_subjects() const noexcept { return has_subjects_; }
   // The first position, if the subscription has created its consumer, and otherwise 0.
   std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
+  // With JoinOptions::until_end, the last position at the time of the join. Otherwise 0.
+  std::uint64_t log_end() const noexcept { return log_end_; }
   // How things stood when a queue member joined.
   struct MemberStart {
     bool have_jobs_waited = false;  // Publishers have let jobs wait for an absent member.
@@ -139,6 +141,7 @@ class SubscriptionReader {
   bool has_subjects_ = false;
   MemberStart member_start_;
   std::uint64_t new_consumer_at_ = 0;
+  std::uint64_t log_end_ = 0;
 };
 
 }  // namespace canopy::detail

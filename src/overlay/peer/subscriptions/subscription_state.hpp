@@ -87,6 +87,7 @@ class SubscriptionState : public SubscriptionReader,
   // Set once, before the subscriber has it.
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
   void set_has_subjects(bool has) noexcept { has_subjects_ = has; }
+  void set_log_end(std::uint64_t position) noexcept { log_end_ = position; }
   void set_new_consumer_at(std::uint64_t position) noexcept { new_consumer_at_ = position; }
   void set_member_start(MemberStart start) noexcept { member_start_ = start; }
   // Set once, before anything is queued: a total to which lost() is added as it grows.
