@@ -102,7 +102,7 @@ TEST_F(ResumingClients, AReplayKeepsItsEndIfItsDaemonCrashesRightAfterTheJoin) {
   run_until([&] { return all_acknowledged(); });
   ClientSubscriber& reader =
       local(2).subscribe("log", {.queue_messages_max = 10, .replays = true, .until_end = true});
-  // The steps are so short that the client gets no further answer after that to its join.
+  // With such short steps, the answer to the join is the last that the client gets.
   for (const MonoTime end = cluster->now() + 1s; !reader.is_reading(); cluster->run_for(10us))
     ASSERT_LT(cluster->now(), end);
   end_daemon(2, Ending::kill);

@@ -130,7 +130,7 @@ class Embedded(Peers, ClusterCase):
         store.kill()
         data = pathlib.Path(store.command[store.command.index("--data") + 1])
         shutil.rmtree(data / "groups")
-        # It may not have the deletion yet, and only the removed files would correct that.
+        # This file may lack the deletion, which only the tombstone in groups/ would restore.
         (data / "names.log").unlink()
         self.restart(store)
         self.check_definitions(store)
