@@ -20,6 +20,8 @@ class WorkloadTest(unittest.TestCase):
         self.assertEqual(workload("feed-200").subscribers, [list(range(1, 12))] * 200)
         self.assertEqual(workload("each").messages, [(host, host) for host in range(12)] * 500)
         self.assertEqual(list(map(len, workload("subsets-40").subscribers)), [6] * 40)
+        self.assertEqual(workload("shared").messages, [(host, 0) for host in range(4)] * 2125)
+        self.assertEqual(workload("shared").subscribers, [list(range(4, 12))])
 
 
 class LedgerTest(unittest.TestCase):

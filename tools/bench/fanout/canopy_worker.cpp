@@ -45,6 +45,7 @@ NodeOptions node_options(const Settings& settings) {
 JoinOptions join_options(const Settings& settings) {
   JoinOptions options;
   options.pattern = settings.pattern;
+  options.positions = settings.positions;
   options.requests = settings.requests_max;
   if (settings.delivery == Delivery::queue_group) options.queue_group = "workers";
   return options;
@@ -71,8 +72,7 @@ class CanopyTransport : public Transport {
   void prepare_publisher() override {
     for (std::size_t number = 0; number < std::max<std::size_t>(settings_.names, 1); ++number)
       groups_.push_back(GroupName::parse(settings_.name_of(number)));
-    if (settings_.pattern || (settings_.delivery == Delivery::queue_group && !settings_.ordered))
-      return;
+    if (!settings_.created) return;
     const GroupMode mode = settings_.ordered ? GroupMode::ordered : GroupMode::best_effort;
     run_all(groups_.size(), [&](std::size_t number, const Done& done) {
       node_.async_create(groups_[number], mode, [&done](error_code error) {

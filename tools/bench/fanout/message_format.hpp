@@ -15,7 +15,8 @@ inline constexpr char kind_last = 'L';  // the final data message of a publisher
 
 inline constexpr std::size_t sequence_offset = 1;
 inline constexpr std::size_t time_offset = 9;
-inline constexpr std::size_t header_bytes = 17;
+inline constexpr std::size_t publisher_offset = 17;  // one byte with the publisher's index
+inline constexpr std::size_t header_bytes = 18;
 
 inline void write_number(char* out, std::uint64_t value) { std::memcpy(out, &value, sizeof value); }
 

@@ -8,6 +8,15 @@
 #include "bench/fanout/message_format.hpp"
 
 namespace canopy::fanout {
+namespace {
+
+constexpr std::uint64_t second_ns = 1'000'000'000;
+
+timespec to_timespec(std::uint64_t ns) {
+  return {static_cast<time_t>(ns / second_ns), static_cast<long>(ns % second_ns)};
+}
+
+}  // namespace
 
 MessageSource::MessageSource(const Settings& settings, std::size_t probes)
     : message_(settings.message_bytes, 'x'),
@@ -20,11 +29,15 @@ MessageSource::MessageSource(const Settings& settings, std::size_t probes)
   }
   if (message_.size() < header_bytes) throw std::runtime_error("the message size is too small");
   message_[0] = probe_ ? kind_probe : kind_data;
+  message_[publisher_offset] = static_cast<char>(settings.index);
   if (probe_ || settings.rate == 0) return;
-  const timespec period{0, static_cast<long>(1'000'000'000 / settings.rate)};
-  const itimerspec schedule{period, period};
+  // The publishers take turns, so that together they send at even intervals.
+  const std::uint64_t turn_ns = second_ns / settings.rate;
+  const std::uint64_t period_ns = turn_ns * settings.publishers;
+  const std::uint64_t first_ns = (now_ns() / period_ns + 1) * period_ns + turn_ns * settings.index;
+  const itimerspec schedule{to_timespec(period_ns), to_timespec(first_ns)};
   timer_ = timerfd_create(CLOCK_MONOTONIC, 0);
-  if (timerfd_settime(timer_, 0, &schedule, nullptr) != 0)
+  if (timerfd_settime(timer_, TFD_TIMER_ABSTIME, &schedule, nullptr) != 0)
     throw std::runtime_error("cannot start the pacing timer");
 }
 

@@ -19,10 +19,13 @@ enum class Delivery : std::uint8_t {
 struct Settings {
   bool is_publisher = false;
   std::size_t index = 0;  // among the workers of the same role
+  std::size_t publishers = 1;
   std::size_t message_bytes = 100;
   std::size_t duration_ms = 0;
-  std::size_t rate = 0;  // messages per second; 0 means as fast as possible
+  std::size_t rate = 0;  // messages per second of all publishers; 0 means as fast as possible
   bool ordered = false;
+  bool created = false;                // publishers create the groups
+  bool positions = true;               // JoinOptions::positions
   std::vector<std::string> groups;     // a publisher has exactly one
   std::vector<std::string> endpoints;  // each transport defines their format
   std::vector<std::string> tls_files;  // CA, certificate and key; empty for plain TCP

@@ -28,21 +28,23 @@ void Tally::record(std::string_view start, std::size_t size) {
     return;
   }
   const std::uint64_t sequence = read_number(&start[sequence_offset]);
-  if (sequence > sequence_max) {
+  const auto publisher = static_cast<unsigned char>(start[publisher_offset]);
+  if (sequence > sequence_max || publisher >= streams_.size()) {
     ++malformed_;
     return;
   }
+  Stream& stream = streams_[publisher];
   if (start[0] == kind_probe) {
-    stream_.probed = true;
+    stream.probed = true;
     return;
   }
-  if (!stream_.mark_seen(sequence)) {
+  if (!stream.mark_seen(sequence)) {
     ++duplicates_;
     return;
   }
   bool late = false;
-  if (const std::size_t lanes = stream_.highest.size(); lanes != 0) {
-    std::uint64_t& highest = stream_.highest[lanes == 1 ? 0 : sequence % lanes];
+  if (const std::size_t lanes = stream.highest.size(); lanes != 0) {
+    std::uint64_t& highest = stream.highest[lanes == 1 ? 0 : sequence % lanes];
     late = sequence < highest;
     if (late) ++reordered_;
     highest = std::max(highest, sequence);
@@ -54,11 +56,11 @@ void Tally::record(std::string_view start, std::size_t size) {
 
   // The periodic clock reads give an approximate end time if the last message is lost.
   // Across lanes, the last message may overtake others.
-  const bool last = start[0] == kind_last || (stream_.ended && stream_.highest.size() != 1);
-  stream_.ended |= last;
-  const std::uint64_t count = stream_.received.load(std::memory_order_relaxed);
+  const bool last = start[0] == kind_last || (stream.ended && stream.highest.size() != 1);
+  stream.ended |= last;
+  const std::uint64_t count = received_.load(std::memory_order_relaxed);
   if (last || late || count % messages_per_clock_read == 0) end_ns_ = now_ns();
-  stream_.received.store(count + 1, std::memory_order_release);
+  received_.store(count + 1, std::memory_order_release);
   if (last) {
     const std::lock_guard lock(mutex_);
     stream_ended_.notify_one();
@@ -76,9 +78,10 @@ void Tally::wait_for(std::uint64_t expected) {
 }
 
 std::string Tally::sequences() const {
+  const Stream& stream = streams_.front();
   std::string digits = "0";
-  for (std::uint64_t bit = std::max(stream_.in_order, stream_.seen.size()); bit-- > 0;)
-    digits += bit < stream_.in_order || stream_.seen[bit] ? '1' : '0';
+  for (std::uint64_t bit = std::max(stream.in_order, stream.seen.size()); bit-- > 0;)
+    digits += bit < stream.in_order || stream.seen[bit] ? '1' : '0';
   return digits;
 }
 

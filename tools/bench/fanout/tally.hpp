@@ -4,6 +4,7 @@
 // lock and rarely reads the clock, so it adds little to a delivery.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -23,8 +24,9 @@ class Tally {
   explicit Tally(const Settings& settings)
       : message_bytes_(settings.message_bytes),
         timed_(settings.rate != 0),
+        streams_(settings.publishers),
         output_(settings.lines) {
-    stream_.highest.resize(settings.order_lanes);
+    for (Stream& stream : streams_) stream.highest.resize(settings.order_lanes);
   }
 
   // `start` holds at least the header of a message of `size` bytes.
@@ -41,21 +43,24 @@ class Tally {
     if (output_) output_->flush();
   }
 
-  // Whether a probe has arrived.
-  bool connected() const { return stream_.probed; }
+  // Whether a probe of each publisher has arrived.
+  bool connected() const {
+    return std::ranges::all_of(streams_, [](const Stream& stream) { return stream.probed.load(); });
+  }
 
   // Blocks until `expected` distinct messages have arrived or none has for four seconds.
   void wait_for(std::uint64_t expected);
 
-  std::uint64_t received() const { return stream_.received; }
+  std::uint64_t received() const { return received_; }
 
-  // A binary number in which bit N is set if message N has arrived. Call it only after the last
-  // message.
+  // A binary number in which bit N is set if message N of the first publisher has arrived. Call it
+  // only after the last message.
   std::string sequences() const;
 
   std::string to_json();
 
  private:
+  // The messages of one publisher.
   struct Stream {
     // Returns false for a duplicate.
     bool mark_seen(std::uint64_t sequence);
@@ -65,14 +70,14 @@ class Tally {
     std::vector<bool> seen;              // the others
     std::vector<std::uint64_t> highest;  // per lane
     bool ended = false;                  // the last message has arrived
-    std::atomic<std::uint64_t> received = 0;
     std::atomic<bool> probed = false;
   };
 
   const std::size_t message_bytes_;
   const bool timed_;
-  Stream stream_;
+  std::vector<Stream> streams_;
   std::optional<LineOutput> output_;
+  std::atomic<std::uint64_t> received_ = 0;
   std::atomic<std::uint64_t> duplicates_ = 0;
   std::atomic<std::uint64_t> reordered_ = 0;
   std::atomic<std::uint64_t> malformed_ = 0;

@@ -33,10 +33,13 @@ Settings parse_settings(int argc, char** argv) {
   };
   return {.is_publisher = number("is_publisher") != 0,
           .index = number("index"),
+          .publishers = number_or("publishers", 1),
           .message_bytes = number("message_bytes"),
           .duration_ms = number("duration_ms"),
           .rate = number("rate"),
           .ordered = number("ordered") != 0,
+          .created = number_or("created", 0) != 0,
+          .positions = number_or("positions", 1) != 0,
           .groups = values["group"],
           .endpoints = values["endpoint"],
           .tls_files = values["tls_file"],

@@ -4,6 +4,7 @@ Messages have 100 bytes unless the row says otherwise. The systems are:
 
   best-effort, ordered  Canopy's C++ library, with groups of that mode
   tls                   best-effort with TLS between the peers
+  routes                best-effort with subscribers that need no positions
   libnats               NATS clients of three daemons
   watched               libnats while `canopy top` runs
   nats, nats-3          the same clients of one nats-server, or of three clustered ones
@@ -27,7 +28,7 @@ WARM_UP_PAUSE_S = 0.25
 
 
 def connect(run: Deployment) -> None:
-    """Returns when every subscriber has received a probe from the publisher."""
+    """Returns when every subscriber has received a probe from each publisher."""
     def probe() -> bool:
         ask_all(run.publishers, "probe")
         return all(ask_all(run.subscribers, "connected"))
@@ -66,8 +67,8 @@ def measure(case: Case) -> Figures:
     connect(run)
     cpu_before = sum(process.cpu_ns() for process in run.processes)
     shared = run.row.delivery != Delivery.ALL
-    (sent,) = ask_all(run.publishers, "publish", run.seconds + ANSWER_TIMEOUT_S)
-    published = sent["published"]
+    results = ask_all(run.publishers, "publish", run.seconds + ANSWER_TIMEOUT_S)
+    published = sum(result["published"] for result in results)
     if shared:
         wait_for_shared(run, published)
     else:
@@ -78,14 +79,15 @@ def measure(case: Case) -> Figures:
     deliveries = sum(report["received"] for report in reports)
     if not deliveries or not published:
         raise Failure("no message was both published and delivered")
-    ends = [*reports, sent] if run.row.delivery == Delivery.REQUEST else reports
-    seconds = (max(report["end_ns"] for report in ends) - sent["start_ns"]) / 1e9
+    ends = [*reports, *results] if run.row.delivery == Delivery.REQUEST else reports
+    start_ns = min(result["start_ns"] for result in results)
+    seconds = (max(report["end_ns"] for report in ends) - start_ns) / 1e9
     figures = {
         "deliveries_per_s": deliveries / seconds,
         "cpu_ns_per_delivery": cpu_ns / deliveries,
         "cores": cpu_ns / 1e9 / seconds,
         "memory_max_mib": max(process.memory_mib("VmHWM") for process in run.processes),
-        "failed": sent["failed"],
+        "failed": sum(result["failed"] for result in results),
         "lost": sum(max(0, published - report["received"]) for report in reports),
     }
     for fault in ("duplicates", "reordered", "malformed"):

@@ -44,11 +44,14 @@ class Deployment:
         """Starts a worker and returns its address."""
         is_publisher = role == "publisher"
         workers = self.publishers if is_publisher else self.subscribers
+        has_pattern = self.row.wildcard and len(workers) >= self.row.literal_subscribers
         settings = {"is_publisher": is_publisher, "index": len(workers),
+                    "publishers": self.row.publishers, "positions": self.system != "routes",
+                    "created": self.row.creates_groups(self.system),
                     "message_bytes": self.row.message_bytes,
                     "duration_ms": self.seconds * 1000, "rate": self.row.rate,
                     "ordered": self.system == "ordered", "delivery": self.row.delivery,
-                    "names": self.row.names, "pattern": self.row.wildcard,
+                    "names": self.row.names, "pattern": has_pattern,
                     "messages": self.row.messages, "requests_max": self.row.requests_max,
                     "in_flight_max": self.row.in_flight_max,
                     "order_lanes": self.row.order_lanes()}
@@ -63,7 +66,8 @@ class Deployment:
         return str(workers[-1].answer())
 
     def spread_workers(self, endpoints: Sequence[str]) -> None:
-        self.add_worker("publisher", endpoints[:1])
+        for number in range(self.row.publishers):
+            self.add_worker("publisher", [endpoints[number % len(endpoints)]])
         for number in range(self.row.subscribers):
             self.add_worker("subscriber", [endpoints[(number + 1) % len(endpoints)]])
 
@@ -83,6 +87,8 @@ def start_canopy(run: Deployment) -> None:
     if daemons := start_daemons(run):
         return run.spread_workers([str(daemon.control) for daemon in daemons])
     seed = run.add_worker("publisher", [])
+    for _ in range(run.row.publishers - 1):
+        run.add_worker("publisher", [seed])
     for _ in range(run.row.subscribers):
         run.add_worker("subscriber", [seed])
 

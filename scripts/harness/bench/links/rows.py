@@ -39,7 +39,7 @@ class Row:
     unencrypted: bool = False  # otherwise the daemons have a secret
     daemon_flags: list[str] = field(default_factory=list)
     systems: tuple[str, ...] = ("canopy", "libnats", "nats", "zenoh", "tcp")
-    # The rows of `names` have a workload: feed, subsets or each. See names/workload.py.
+    # The rows of `names` have a workload: feed, subsets, each or shared (names/workload.py).
     workload: str = ""
     names: int = 1
     pattern: bool = False

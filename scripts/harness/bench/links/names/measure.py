@@ -32,6 +32,7 @@ ROWS = {row.name: row for row in [
     paced("pattern", "the same through one pattern", "feed", names=200, pattern=True),
     paced("subsets-40", "40 names, each for a random half of the hosts", "subsets", names=40),
     paced("each", "every host publishes its own name to all others", "each"),
+    paced("shared", "four hosts publish 0.85 of the link to one name", "shared", load=0.85),
     paced("overload", "200 names at twice the link, for 60 s", "feed", names=200, load=2,
           seconds=60),
 ]}

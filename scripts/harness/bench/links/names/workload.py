@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from harness.bench.links.rows import Row
 
 PATTERN = b"feed.>"
+SHARING_PUBLISHERS = 4
 
 
 def subject(name: int) -> bytes:
@@ -27,10 +28,13 @@ class Workload:
 
 def make_workload(row: Row, seed: int) -> Workload:
     rng = random.Random(seed)
+    count = math.ceil(row.messages_per_s() * row.seconds)
+    if row.workload == "shared":
+        return Workload(row.messages_per_s(), [list(range(SHARING_PUBLISHERS, row.hosts))],
+                        [(number % SHARING_PUBLISHERS, 0) for number in range(count)])
     names, publishers = (row.hosts, row.hosts) if row.workload == "each" else (row.names, 1)
     members = row.hosts // 2 if row.workload == "subsets" else row.hosts - 1
     subscribers = [sorted(rng.sample(row.subscribers_of(name % publishers), members))
                    for name in range(names)]
-    count = math.ceil(row.messages_per_s() * row.seconds)
     messages = [(number % publishers, number % names) for number in range(count)]
     return Workload(row.messages_per_s(), subscribers, messages)
