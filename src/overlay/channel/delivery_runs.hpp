@@ -24,16 +24,16 @@ class RunWriter {
       delivery_.add_workers(id);
   }
 
-  // Does nothing unless members have been added since the last call.
-  void end_message() {
+  // Does nothing unless members have been added since the last call. They get `count` messages.
+  void end_message(std::uint32_t count = 1) {
     if (members_.empty()) return;
     auto& runs = *delivery_.mutable_runs();
     if (!runs.empty() &&
         std::equal(members_.begin(), members_.end(), runs.begin() + last_ + 2, runs.end())) {
-      ++runs[last_];
+      runs[last_] += count;
     } else {
       last_ = runs.size();
-      runs.Add(1);
+      runs.Add(count);
       runs.Add(members_.size());
       for (const std::uint64_t id : members_) runs.Add(id);
     }

@@ -1,6 +1,7 @@
 #include "overlay/channel/pending_batch.hpp"
 
 #include <algorithm>
+#include <span>
 
 #include <canopy/error.hpp>
 
@@ -28,6 +29,62 @@ void PendingBatch::finish(std::uint32_t index, errc error, bool wanted) {
   if (item.error == errc{} && error != errc::no_such_group) item.error = error;
   --item.copies;
   if (item.copies == 0) --incomplete;
+}
+
+PendingBatch::Run& PendingBatch::add_run(std::uint32_t first, std::uint32_t end) {
+  Run& run = runs.emplace_front(
+      Run{.first = first, .count = end - first, .has_one_name = true, .copies = 1});
+  const std::string_view first_name = items[first].entry.name;
+  std::uint64_t sequence = items[first].sequence;
+  for (Item& item : std::span(items).subspan(first, run.count)) {
+    ++item.copies;
+    run.size += item.entry.size();
+    if (item.sequence != sequence || item.entry.name != first_name) run.has_one_name = false;
+    ++sequence;
+  }
+  return run;
+}
+
+void PendingBatch::finish(Run& run, errc error, bool wanted) {
+  // A slow route's copy may be dropped once another has arrived, so the items learn that at once.
+  if (wanted && !run.wanted) {
+    run.wanted = true;
+    for (Item& item : std::span(items).subspan(run.first, run.count)) item.wanted = true;
+  }
+  if (run.error == errc{} && error != errc::no_such_group) run.error = error;
+  --run.copies;
+  if (run.copies != 0) return;
+  run.body = {};
+  for (std::uint32_t index = run.first; index < run.first + run.count; ++index)
+    finish(index, run.error, run.wanted);
+}
+
+// The copies that are kept for an outage do not share an encoding, because it would double the
+// memory that they take.
+Buffer PendingBatch::encode(Run& run) {
+  if (run.copies == 0) return encode_items(run);
+  if (run.body.empty()) run.body = encode_items(run);
+  return run.body;
+}
+
+Buffer PendingBatch::encode_items(const Run& run) const {
+  if (run.count == 1) {
+    const std::string_view content = items[run.first].entry.content;
+    return body.slice(static_cast<std::size_t>(content.data() - body.data()), content.size());
+  }
+  const bool is_plain_already = !name.empty() && run.has_one_name;
+  if (is_plain_already)
+    return wire::slice_batch(body, static_cast<std::uint32_t>(items.size()), run.first, run.count);
+  wire::BatchWriter writer;
+  writer.reserve(run.size, run.count);
+  for (const Item& item : std::span(items).subspan(run.first, run.count)) {
+    if (run.has_one_name) {
+      writer.append_encoded(item.entry.content);
+    } else {
+      wire::NamedEntry{item.sequence, item.entry.name, item.entry.content}.append_to(writer);
+    }
+  }
+  return writer.finish().body;
 }
 
 errc PendingBatch::error_of(const Item& item) const noexcept {

@@ -3,6 +3,7 @@
 // until `incomplete` and `kept` are both 0. Not thread-safe.
 #pragma once
 
+#include <forward_list>
 #include <map>
 #include <set>
 
@@ -41,6 +42,19 @@ struct PendingBatch {
     PeerRef bypassed_root = {};  // The root of its group, if only routes carry it.
   };
 
+  // Consecutive items that go to the same routes. Each route gets them as one copy, and the run is
+  // one copy of each item, so the work for a route does not grow with the number of messages.
+  struct Run {
+    std::uint32_t first = 0;
+    std::uint32_t count = 0;
+    bool has_one_name = false;  // Its items have the same name, and consecutive ids.
+    std::size_t size = 0;       // The size of its items' entries.
+    std::uint32_t copies = 0;   // The items wait for this many of its copies.
+    errc error = {};            // The first error of a copy, other than no_such_group.
+    bool wanted = false;        // A copy was for a subscriber.
+    Buffer body = {};           // Its frames share this encoding while `copies` is not 0.
+  };
+
   // Counts the peers that an item has reached, for AckMode::members.
   // The trees count their members separately, and may have peers in common.
   struct Tally {
@@ -63,6 +77,7 @@ struct PendingBatch {
   std::string name;  // The name of all entries, unless the body has their names.
 
   std::vector<Item> items;
+  std::forward_list<Run> runs;
   std::vector<Tally> tallies;  // This is empty unless the publish counts members.
   std::vector<scribe::PublishOutcome> outcomes;
   // The access lists of the items that not everybody may see, by their indexes.
@@ -82,6 +97,12 @@ struct PendingBatch {
 
   // Records that a copy of the item has arrived, is kept, or has failed.
   void finish(std::uint32_t index, errc error, bool wanted);
+  // Makes a run of the items from `first` up to `end`, which must have ids. It starts with one
+  // copy, which the caller finishes after it has added the real ones.
+  Run& add_run(std::uint32_t first, std::uint32_t end);
+  void finish(Run& run, errc error, bool wanted);
+  // Returns a plain batch if the run has one name, and otherwise a named batch with its ids.
+  Buffer encode(Run& run);
   bool has_failed() const noexcept;
   void mark_unassigned(std::uint32_t index) {
     items[index].unassigned = true;
@@ -104,6 +125,7 @@ struct PendingBatch {
   void report(PeerRef self, const wire::MessageId& publisher);
 
  private:
+  Buffer encode_items(const Run& run) const;
   errc error_of(const Item& item) const noexcept;
   std::uint64_t members_reached(std::uint32_t index) const;
   bool continues(std::uint32_t index) const;

@@ -22,8 +22,15 @@ Duration stream_memory(const interest::Host& host) {
 bool is_valid(const interest::pb::Delivery& delivery, const Buffer& body) {
   const std::uint32_t count = delivery.count();
   if (count != 0 && !wire::is_batch(body.view(), count)) return false;
-  for (wire::BatchReader reader(body.view(), count); !reader.done();)
-    if (!wire::NamedEntry::is_valid(reader.next())) return false;
+  const bool is_one_run =
+      delivery.shared() && !delivery.runs().empty() && delivery.runs(0) == count;
+  if (delivery.whole() && !is_one_run) return false;
+  if (delivery.name().empty()) {
+    for (wire::BatchReader reader(body.view(), count); !reader.done();)
+      if (!wire::NamedEntry::is_valid(reader.next())) return false;
+  } else if (!delivery.whole() || delivery.name().size() > wire::long_name_bytes_max) {
+    return false;
+  }
   return (delivery.keys().empty() || std::cmp_equal(delivery.keys_size(), count)) &&
          for_each_run(delivery, [](auto, auto) { return true; });
 }
@@ -180,22 +187,21 @@ void Receiver::take(PeerRef from, Stream& stream, const interest::pb::Delivery& 
   const auto take_run = [&](std::uint32_t count, std::span<const std::uint64_t> ids) {
     std::uint32_t taken = count;
     for (const std::uint64_t id : ids) taken = std::min(taken, room_in(delivery, id));
-    // Several members may serve one client, which must not get a later message first.
-    const std::uint32_t step = ids.size() == 1 ? taken : 1;
-    for (std::uint32_t done = 0; done < taken; done += step) {
-      share.batch = next_part(reader, body, step);
-      if (keys) {
-        share.keys = {keys, step};
-        keys += step;
-      }
-      for (const std::uint64_t id : ids) {
-        const auto found = members_.find(id);
-        if (found == members_.end() || !found->second.touched) continue;
-        found->second.left -= std::min(step, found->second.left);
-        found->second.member->add(share);
-      }
+    if (taken == 0 || (delivery.whole() && taken != count)) return false;
+    share.batch =
+        taken == delivery.count() ? wire::Batch{body, taken} : next_part(reader, body, taken);
+    if (keys) {
+      share.keys = {keys, taken};
+      keys += taken;
     }
-    stream.next += taken * ids.size();  // The stream numbers copies, and not messages.
+    if (delivery.name().empty()) {
+      give(share, ids);
+    } else {
+      const wire::MessageId first{publisher.id, publisher.incarnation, delivery.sequence()};
+      give_uniform({first, delivery.name(), share.batch}, ids);
+    }
+    // The stream numbers copies, and not messages.
+    stream.next += (delivery.whole() ? 1 : taken) * ids.size();
     return taken == count;
   };
   const bool has_taken_all = for_each_run(delivery, take_run);
@@ -206,6 +212,35 @@ void Receiver::take(PeerRef from, Stream& stream, const interest::pb::Delivery& 
     stream.next = delivery.first();
     stream.refused = true;
   }
+}
+
+void Receiver::give(const Share& share, std::span<const std::uint64_t> ids) {
+  if (ids.size() == 1) return give_to(ids[0], share);
+  // Several members may serve one client, which must not get a later message first.
+  Share single = share;
+  wire::BatchReader reader(share.batch.body.view(), share.batch.count);
+  for (std::size_t index = 0; !reader.done(); ++index) {
+    single.batch = next_part(reader, share.batch.body, 1);
+    if (!share.keys.empty()) single.keys = share.keys.subspan(index, 1);
+    for (const std::uint64_t id : ids) give_to(id, single);
+  }
+}
+
+void Receiver::give_to(std::uint64_t id, const Share& share) {
+  const auto found = members_.find(id);
+  if (found == members_.end() || !found->second.touched) return;
+  Inlet& inlet = found->second;
+  inlet.left -= std::min(share.batch.count, inlet.left);
+  inlet.member->add(share);
+}
+
+void Receiver::give_uniform(const wire::UniformBatch& messages,
+                            std::span<const std::uint64_t> ids) {
+  const bool is_taken = touched_.size() == 1 && touched_[0].second->member->add_uniform(messages);
+  if (is_taken) return;
+  messages.for_each_named_batch([&](wire::Batch named) {
+    give({.publisher = messages.first, .batch = std::move(named)}, ids);
+  });
 }
 
 // --- Receipts ---

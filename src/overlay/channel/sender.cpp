@@ -26,6 +26,11 @@ void append(const Sender::Copy& copy, wire::BatchWriter& writer, interest::pb::D
   entry.append_to(writer);
 }
 
+// The receipt of a copy may be delayed only while its destination is far from full.
+bool is_unhurried(const Sender::Copy& copy) {
+  return copy.pending->terms.unhurried && copy.destination->room >= interest::ample_room / 2;
+}
+
 }  // namespace
 
 Sender::Destination& Sender::destination_of(const interest::Entry& filter) {
@@ -63,7 +68,7 @@ Sender::Channel& Sender::channel_of(Remote& receiver, bool shared, std::uint64_t
 }
 
 void Sender::add(Destination& destination, Copy copy) {
-  const std::size_t size = copy.entry().size();
+  const std::size_t size = copy.run ? copy.run->size : copy.entry().size();
   copy.size = size;
   copy.destination = &destination;
   destination.idle_ticks = 0;
@@ -71,7 +76,7 @@ void Sender::add(Destination& destination, Copy copy) {
   destination.bytes += size;
   destination.receiver.bytes += size;
   bytes_ += size;
-  if (copy.kept) ++destination.receiver.kept;
+  if (copy.kept) destination.receiver.kept += copy.count;
   const bool is_overdue = destination.is_overdue() && &destination.receiver != falling_silent_;
   if (is_overdue || destination.is_passed_over()) keep(copy);
   Channel& channel =
@@ -98,7 +103,7 @@ void Sender::release(const Copy& copy) noexcept {
   copy.destination->bytes -= size;
   copy.destination->receiver.bytes -= size;
   bytes_ -= size;
-  if (copy.kept) --copy.destination->receiver.kept;
+  if (copy.kept) copy.destination->receiver.kept -= copy.count;
 }
 
 // Lets the copy's publish complete without a receipt. A job that may run twice is not kept, because
@@ -111,7 +116,7 @@ void Sender::keep(Copy& copy) {
   if (counts_members && !receiver.health.is_silent()) return;
   copy.kept = true;
   receiver.require_report(DueReport::settlement);
-  ++receiver.kept;
+  receiver.kept += copy.count;
   owner_.on_kept(copy);
 }
 
@@ -136,13 +141,13 @@ bool Sender::find_movable_job(const std::function<bool(const Copy&)>& visit) con
   return false;
 }
 
-void Sender::note_loss(Destination& destination, bool is_certain) {
-  destination.losses.note_missed(is_certain);
+void Sender::note_loss(Destination& destination, const Copy& copy) {
+  destination.losses.note_missed(copy.count, !copy.in_doubt);
   destination.receiver.require_report(DueReport::losses);
 }
 
-void Sender::note_overrun(Destination& destination) {
-  destination.losses.note_overrun();
+void Sender::note_overrun(Destination& destination, const Copy& copy) {
+  destination.losses.note_overrun(copy.count);
   destination.receiver.require_report(DueReport::losses);
 }
 
@@ -240,8 +245,13 @@ void Sender::send(Channel& channel) {
   if (channel.sent == 0 && !channel.copies.empty() && channel.copies.front().destination->is_gone())
     take_back(channel);
   take_turns(channel);
-  while (may_send(channel) && channel.sent_bytes < within_budget(channel.window.size()))
-    send_frame(channel);
+  while (may_send(channel) && channel.sent_bytes < within_budget(channel.window.size())) {
+    if (channel.copies[channel.sent].run) {
+      send_run(channel);
+    } else {
+      send_messages(channel);
+    }
+  }
   channel.due = false;
   channel.idle_ticks = 0;
   if (channel.sent < channel.copies.size() && !may_send(channel) && !channel.blocked) {
@@ -272,7 +282,7 @@ void Sender::check_place(Channel& channel, Copy& copy) const {
 
 // Sends as many of the next copies as fit one frame. A frame either contains its messages, or
 // refers to messages of one load, in the order of that load.
-void Sender::send_frame(Channel& channel) {
+void Sender::send_messages(Channel& channel) {
   check_place(channel, channel.copies[channel.sent]);
   interest::pb::Frame frame = frame_of(channel);
   interest::pb::Delivery& delivery = *frame.mutable_delivery();
@@ -285,13 +295,14 @@ void Sender::send_frame(Channel& channel) {
   std::uint32_t count = 0;
   std::string mask;
   const bool may_skip = first.load != 0;
-  bool unhurried = channel.shared && !channel.is_common() && channel.receiver.peer != host_.self();
+  bool unhurried = true;
   const Copy* previous = nullptr;
   const std::size_t end = std::min(channel.sent + frame_copies_max, channel.copies.size());
   if (first.load == 0) writer.reserve(channel.bytes - channel.sent_bytes, end - channel.sent);
   for (auto next = channel.copies.begin() + static_cast<std::ptrdiff_t>(channel.sent);
        channel.sent < end && may_send(channel, *next); ++channel.sent, ++next) {
     Copy& copy = *next;
+    if (copy.run) break;
     if (copy.place.load != first.load) check_place(channel, copy);
     if (destinations_.size() > cached_destinations_max && end > channel.sent + lookahead)
       __builtin_prefetch(next[lookahead].destination);
@@ -312,20 +323,60 @@ void Sender::send_frame(Channel& channel) {
       runs.end_message();
     }
     if (channel.shared) runs.add_member(copy.destination->member, copy.destination->is_worker());
-    if (!channel.is_common()) ++copy.destination->charged;
-    channel.sent_bytes += copy.cost();
-    sent_bytes_ += copy.cost();
-    unhurried = unhurried && copy.pending->terms.unhurried &&
-                copy.destination->room >= interest::ample_room / 2;
+    charge(channel, copy);
+    unhurried = unhurried && is_unhurried(copy);
     previous = &copy;
   }
   runs.end_message();
-  // A receipt may be delayed only while neither the window nor any destination is nearly full.
-  delivery.set_unhurried(unhurried && channel.sent_bytes < window_min / 16);
+  delivery.set_unhurried(unhurried);
   delivery.set_count(count);
   const bool has_skipped = may_skip && previous->place.index >= first.index + count;
   if (has_skipped) delivery.set_load_mask(std::move(mask));
-  send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
+  transmit(channel, frame, first.load == 0 ? writer.finish().body : Buffer());
+}
+
+// Sends the next copy, which is a run, together with its copies for the peer's other routes.
+void Sender::send_run(Channel& channel) {
+  PendingBatch& pending = *channel.copies[channel.sent].pending;
+  PendingBatch::Run& run = *channel.copies[channel.sent].run;
+  interest::pb::Frame frame = frame_of(channel);
+  interest::pb::Delivery& delivery = *frame.mutable_delivery();
+  delivery.set_whole(true);
+  delivery.set_count(run.count);
+  if (run.has_one_name) {
+    const PendingBatch::Item& first = pending.items[run.first];
+    delivery.set_name(first.entry.name.data(), first.entry.name.size());
+    delivery.set_sequence(first.sequence);
+  }
+  RunWriter runs(delivery);
+  bool unhurried = true;
+  for (; may_send(channel) && channel.copies[channel.sent].run == &run; ++channel.sent) {
+    const Copy& copy = channel.copies[channel.sent];
+    runs.add_member(copy.destination->member, false);
+    charge(channel, copy);
+    unhurried = unhurried && is_unhurried(copy);
+  }
+  runs.end_message(run.count);
+  delivery.set_unhurried(unhurried);
+  transmit(channel, frame, pending.encode(run));
+}
+
+// Counts a copy that is being put into a frame.
+inline void Sender::charge(Channel& channel, const Copy& copy) noexcept {
+  if (!channel.is_common()) ++copy.destination->charged;
+  channel.sent_bytes += copy.cost();
+  sent_bytes_ += copy.cost();
+}
+
+// Sends a frame, whose copies are the last ones in flight.
+void Sender::transmit(Channel& channel, interest::pb::Frame& frame, Buffer body) {
+  // Only a sender's own channel to another peer can spare receipts, while its window is nearly
+  // empty.
+  const bool needs_receipt = !channel.shared || channel.is_common() ||
+                             channel.receiver.peer == host_.self() ||
+                             channel.sent_bytes >= window_min / 16;
+  if (needs_receipt) frame.mutable_delivery()->set_unhurried(false);
+  send_(channel.receiver.peer, frame, std::move(body));
   const MonoTime now = host_.env.now();
   channel.frames.push({channel.oldest + channel.sent, {now, channel.sent_bytes}});
   channel.delay.sent(channel.oldest + channel.sent, now);
@@ -433,7 +484,7 @@ void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {
     if (destinations_.size() > cached_destinations_max && channel.copies.size() > lookahead)
       __builtin_prefetch(channel.copies[lookahead].destination);
     bytes += copy.cost();
-    channel.receiver.health.count_confirmed(wire::flow_bytes(copy.size, 1));
+    channel.receiver.health.count_confirmed(wire::flow_bytes(copy.size, copy.count));
     --copy.destination->charged;
     release(copy);
     if (copy.pending) owner_.on_confirmed(copy);

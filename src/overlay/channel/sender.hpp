@@ -5,6 +5,9 @@
 // refuses a message that has no room, and everything after it or after a lost frame. The channel
 // then starts a new attempt, so nothing arrives twice unless a peer stops answering.
 //
+// Many messages for a route are one *run* (PendingBatch::Run). It is one copy in the stream, and
+// has a frame of its own, whose body all routes share.
+//
 // A peer that does not answer passes through the stages of scribe::ReceiverHealth. It is first
 // *overdue*: publishes stop waiting for it, and its copies are kept. Once it is *silent*, work that
 // may run twice goes to other members. After the retention time it is *down*, and the kept copies
@@ -40,19 +43,27 @@ class Sender {
  public:
   struct Destination;
 
-  // One copy of a message, for one destination.
+  // One copy of a message or of a run, for one destination.
   struct Copy {
     // This is null if the copy has been returned to the owner while it was in flight. It then only
     // holds its place in the stream.
     PendingBatch* pending = nullptr;
-    std::uint32_t item = 0;
-    bool in_doubt = false;  // It was sent and then given up, so it may have arrived.
-    bool owed = false;      // Its queue group had a member for it.
-    bool kept = false;      // Its publish has stopped waiting for it.
+    std::uint32_t item = 0;  // The first of its `count` items.
+    std::uint32_t count = 1;
+    PendingBatch::Run* run = nullptr;  // Only a route gets runs. It is valid while `pending` is.
+    bool in_doubt = false;             // It was sent and then given up, so it may have arrived.
+    bool owed = false;                 // Its queue group had a member for it.
+    bool kept = false;                 // Its publish has stopped waiting for it.
     Destination* destination = nullptr;
     LoadPlace place = {};
     std::size_t size = 0;
 
+    // Makes the publish wait for this copy.
+    void await() const noexcept { ++(run ? run->copies : pending->items[item].copies); }
+    // Ends that wait.
+    void finish(errc error, bool wanted) const {
+      run ? pending->finish(*run, error, wanted) : pending->finish(item, error, wanted);
+    }
     const wire::NamedEntry& entry() const { return pending->items[item].entry; }
     // A copy with a key must go to the queue member that its key selects.
     bool has_key() const { return entry().number != 0; }
@@ -160,12 +171,13 @@ class Sender {
   std::size_t destinations() const noexcept { return destinations_.size(); }
 
   // Both record a dropped copy. The destination is told when its peer answers.
-  static void note_loss(Destination& destination, bool is_certain);
-  static void note_overrun(Destination& destination);
+  static void note_loss(Destination& destination, const Copy& copy);
+  static void note_overrun(Destination& destination, const Copy& copy);
   // The owner keeps a copy for the destination outside the channels.
   static void note_kept(Destination& destination) {
     destination.receiver.require_report(DueReport::settlement);
   }
+  // Counts messages, once for each destination.
   std::size_t kept_copies() const;
   // Visits the queue members' copies that may go to another member, in order, until `visit` returns
   // true. It considers only publishes with a sender.
@@ -231,7 +243,7 @@ class Sender {
     // check_receipts() that found copies in flight.
     unsigned link_failures = 0;
     unsigned unanswered_checks = 0;
-    std::size_t kept = 0;           // The number of its kept copies.
+    std::size_t kept = 0;           // The number of messages in its kept copies.
     scribe::DelayProbe delay = {};  // Its slowest channel's delay at the latest check.
     std::size_t outage_bytes = 0;   // The part of `bytes` that an outage has left.
     MonoTime late_at = {};
@@ -258,7 +270,10 @@ class Sender {
   bool may_admit(const Channel& common, const Destination& destination) const noexcept;
   void take_turns(Channel& common);
   void send(Channel& channel);
-  void send_frame(Channel& channel);
+  void send_messages(Channel& channel);
+  void send_run(Channel& channel);
+  void charge(Channel& channel, const Copy& copy) noexcept;
+  void transmit(Channel& channel, interest::pb::Frame& frame, Buffer body);
   void check_place(Channel& channel, Copy& copy) const;
   bool may_send(const Channel& channel) const;
   bool may_send(const Channel& channel, const Copy& next) const;

@@ -73,7 +73,7 @@ void Sender::give_up(Remote& receiver, const Predicate& selects) {
     for (auto sent = channel.copies.begin(); sent != unsent; ++sent) {
       if (!takes(*sent, true)) continue;
       sent->pending = nullptr;
-      if (sent->kept) --receiver.kept;
+      if (sent->kept) receiver.kept -= sent->count;
       sent->kept = false;
     }
     const auto drop = [&](const Copy& copy) {

@@ -10,14 +10,14 @@ namespace canopy::channel {
 
 class UnreportedLosses {
  public:
-  // A message was given up. The loss is uncertain if the message had been sent, and then it is
-  // reported without being counted.
-  void note_missed(bool is_certain) noexcept {
+  // Messages were given up. The loss is uncertain if they had been sent, and then it is reported
+  // without being counted.
+  void note_missed(std::uint32_t count, bool is_certain) noexcept {
     may_have_missed_ = true;
-    if (is_certain) ++dropped_;
+    if (is_certain) dropped_ += count;
   }
-  // A message was dropped because the link of a late peer had no room for it.
-  void note_overrun() noexcept { ++overrun_; }
+  // Messages were dropped because the link of a late peer had no room for them.
+  void note_overrun(std::uint32_t count) noexcept { overrun_ += count; }
 
   // These two concern only note_missed().
   bool may_have_missed() const noexcept { return may_have_missed_; }

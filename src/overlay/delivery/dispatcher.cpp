@@ -154,7 +154,7 @@ const interest::Targets* Dispatcher::log_with_queue(const std::string& creator, 
 // Adds a copy for the queue group, and gives it to a member or lets it wait.
 void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
   copy.pending->has_direct_copies = true;
-  ++copy.pending->items[copy.item].copies;
+  copy.await();
   // A copy must not overtake waiting ones. One with a key waits only behind others with keys.
   const bool is_behind =
       copy.entry().number == 0 ? !queue_group.waiting.empty() : queue_group.has_waiting_keys;
@@ -238,6 +238,14 @@ void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, con
   }
 }
 
+void Dispatcher::fan_out_run(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
+                             std::span<const Fan> fans) {
+  const Copy copy{&pending, first, end - first, &pending.add_run(first, end)};
+  for (const Fan& fan : fans)
+    for (Destination* destination : fan.destinations) send_copy(*destination, copy);
+  copy.finish(errc::no_such_group, false);
+}
+
 void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
   if (destination.is_gone()) return;
   if (destination.is_down()) {
@@ -245,12 +253,12 @@ void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
     return;
   }
   copy.pending->has_direct_copies = true;
-  ++copy.pending->items[copy.item].copies;
+  copy.await();
   if (!channels_.is_overrun(destination)) {
     channels_.add(destination, copy);
     return;
   }
-  channel::Sender::note_overrun(destination);
+  channel::Sender::note_overrun(destination, copy);
   if (!copy.pending->tallies.empty()) copy.pending->tallies[copy.item].complete = false;
   finish(copy, {});
 }
@@ -266,7 +274,7 @@ void Dispatcher::skip(const Copy& copy, Destination& destination) {
 }
 
 void Dispatcher::note_loss(const Copy& copy, Destination& destination) {
-  channel::Sender::note_loss(destination, !copy.in_doubt);
+  channel::Sender::note_loss(destination, copy);
   notices_.note(destination.peer(), destination.route, true);
 }
 
@@ -454,7 +462,7 @@ void Dispatcher::finish(const Copy& copy, errc error) {
   if (copy.kept) {
     --copy.pending->kept;
   } else {
-    copy.pending->finish(copy.item, error, error == errc{});
+    copy.finish(error, error == errc{});
   }
   copy.pending->touch(touched_);
 }
@@ -464,7 +472,7 @@ void Dispatcher::acknowledge_early(const Copy& copy) {
   channel::PendingBatch& pending = *copy.pending;
   if (!pending.tallies.empty()) pending.tallies[copy.item].complete = false;
   ++pending.kept;
-  pending.finish(copy.item, {}, true);
+  copy.finish({}, true);
   pending.touch(touched_);
 }
 

@@ -46,6 +46,9 @@ class Dispatcher final : private channel::Sender::Owner {
     bool is_carried = false;
   };
   void fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan);
+  // Sends the items from `first` up to `end` as one run. They must have ids, and not be carried.
+  void fan_out_run(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
+                   std::span<const Fan> fans);
   // Sends what has been assigned.
   void flush();
 

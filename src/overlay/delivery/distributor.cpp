@@ -13,6 +13,9 @@ namespace {
 
 // The messages of a batch are reported together, unless some of them take longer than this.
 constexpr Duration report_delay_max = std::chrono::milliseconds(5);
+// From this size on, by wire::flow_bytes(), a frame of their own costs less than handling each
+// message for each route.
+constexpr std::size_t run_bytes_min = 2048;
 
 std::size_t memory_of(const channel::PendingBatch& pending) {
   return pending.body.size() + pending.items.size() * sizeof(channel::PendingBatch::Item) +
@@ -185,7 +188,7 @@ void Distributor::route(channel::PendingBatch& pending) {
       if (added) trees.push_back({.items = {}, .in_routes = routed, .targets = targets});
       add_to(trees[place->second]);
     }
-    name_runs_.push_back({end, direct_.size(), taken_.size()});
+    end_name_run(end);
   }
 
   for (const auto& [name, subset] : groups) send_to_group(pending, name, subset);
@@ -193,6 +196,24 @@ void Distributor::route(channel::PendingBatch& pending) {
   logs_.flush();
   for (const Subset& subset : trees) send_to_tree(pending, subset);
   send_direct_copies(pending);
+}
+
+// Records that the messages up to `end` go to the entries that have been added to `direct_` and
+// `taken_`. They join the previous ones if both go only to the same routes, as those of a pattern.
+void Distributor::end_name_run(std::uint32_t end) {
+  if (!name_runs_.empty()) {
+    NameRun& previous = name_runs_.back();
+    const NameRun before = name_runs_.size() > 1 ? name_runs_[name_runs_.size() - 2] : NameRun();
+    const std::span taken = std::span(taken_).subspan(before.taken_end);
+    const std::size_t texts = previous.taken_end - before.taken_end;
+    if (direct_.size() == before.direct_end &&
+        std::ranges::equal(taken.first(texts), taken.subspan(texts))) {
+      previous.end = end;
+      taken_.resize(previous.taken_end);
+      return;
+    }
+  }
+  name_runs_.push_back({end, direct_.size(), taken_.size()});
 }
 
 // Sends items with the name of a deleted group to the entries that match it. This finishes one copy
@@ -263,16 +284,31 @@ void Distributor::send_direct_copies(channel::PendingBatch& pending) {
       destinations = destinations.subspan(fans_.back().destinations.size());
     }
     if (fans_.empty() && !direct.empty()) dispatcher_.dispatch(pending, start.end, run.end, direct);
+    const bool is_run = direct.empty() && forms_run(pending, start.end, run.end, bytes);
+    if (is_run) dispatcher_.fan_out_run(pending, start.end, run.end, fans_);
     for (std::uint32_t index = start.end; index < run.end && !fans_.empty(); ++index) {
       if (pending.items[index].sequence == 0) continue;
       ++routed_;
       // A root would accept the message even if every subscriber has gone, and so does a route.
       pending.items[index].accepted = true;
+      if (is_run) continue;
       if (!direct.empty()) dispatcher_.dispatch(pending, index, direct);
       for (const Dispatcher::Fan& fan : fans_) dispatcher_.fan_out(pending, index, fan);
     }
     start = run;
   }
+}
+
+// Whether the items from `first` up to `end`, which take about `bytes`, go to `fans_` as one run.
+bool Distributor::forms_run(const channel::PendingBatch& pending, std::uint32_t first,
+                            std::uint32_t end, std::size_t bytes) const {
+  if (fans_.empty() || wire::flow_bytes(bytes, end - first) < run_bytes_min) return false;
+  // A sender's order also holds across the routes of one client. If one of them were full, a run
+  // for another would overtake its earlier messages.
+  if (fans_.size() > 1 && pending.terms.sender != 0) return false;
+  const auto has_id = [](const channel::PendingBatch::Item& item) { return item.sequence != 0; };
+  return pending.tallies.empty() && std::ranges::none_of(fans_, &Dispatcher::Fan::is_carried) &&
+         std::ranges::all_of(std::span(pending.items).subspan(first, end - first), has_id);
 }
 
 // Routes a publish with PublishTerms::only_queue. No root sees these messages, so the gate checks

@@ -75,7 +75,10 @@ class Distributor {
   void route_to_one_queue(channel::PendingBatch& pending);
   void route_without_group(channel::PendingBatch& pending, const Indices& items);
   void assign_ids(channel::PendingBatch& pending);
+  void end_name_run(std::uint32_t end);
   void send_direct_copies(channel::PendingBatch& pending);
+  bool forms_run(const channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
+                 std::size_t bytes) const;
   void find_destinations();
   void expect_members(channel::PendingBatch& pending, std::uint32_t item) const;
   void send_to_group(channel::PendingBatch& pending, std::string_view name, const Subset& subset);

@@ -226,16 +226,28 @@ void Parts::group_changed(const wire::GroupName& name, bool restricted,
   });
 }
 
+// A publisher that was cut off when the access list was made has not heard of it, and may send the
+// group's messages to patterns. They are dropped here once the list is a heartbeat old.
+bool Parts::is_restricted(std::uint64_t name_hash) const {
+  const interest::NameCounts* counts =
+      index_->has_restricted_names() ? index_->find_name(name_hash) : nullptr;
+  return counts && counts->restricted != 0 &&
+         counts->restricted_since <= host_.env.now() - host_.heartbeat();
+}
+
+bool Parts::receive(const wire::UniformBatch& messages, std::uint64_t creator_hash) {
+  const std::uint64_t hash = interest::hash_text(messages.name, creator_hash);
+  if (is_restricted(hash)) return false;
+  const auto& [body, count] = messages.batch;
+  wire::MessageId id = messages.first;
+  id.sequence += count - 1;
+  last_.names().record(hash, id, wire::slice_batch(body, count, count - 1, 1).view(),
+                       host_.env.now());
+  return true;
+}
+
 wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& batch,
                            std::uint64_t creator_hash, bool is_live) {
-  // A publisher that was cut off when the access list was made has not heard of it, and may send
-  // the group's messages to patterns. They are dropped here once the list is a heartbeat old.
-  const auto is_restricted = [&](std::uint64_t hash) {
-    const interest::NameCounts* counts =
-        index_->has_restricted_names() ? index_->find_name(hash) : nullptr;
-    return counts && counts->restricted != 0 &&
-           counts->restricted_since <= host_.env.now() - host_.heartbeat();
-  };
   const MonoTime now = host_.env.now();
   wire::MessageId id = publisher;
   bool whole = true;

@@ -118,6 +118,8 @@ class Parts {
   // the batch is live, its messages are also remembered as the last ones of their names.
   wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
                       std::uint64_t creator_hash, bool is_live = true);
+  // The same for live messages with one name. Returns whether they are to be delivered.
+  bool receive(const wire::UniformBatch& messages, std::uint64_t creator_hash);
   // Whether all publishers have been sending along this peer's route, and not through its tree.
   bool is_route_in_use(std::uint64_t id, MonoTime diverted_at) const;
   // See LastSearch::find() and LastSearch::is_tree_later().
@@ -172,6 +174,7 @@ class Parts {
   Handbacks::Hooks handback_hooks();
   interest::Replicator::Hooks replicator_hooks();
   void on_table_news(const interest::Table::News& news, bool heard);
+  bool is_restricted(std::uint64_t name_hash) const;
   void on_digest();
   void handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
   bool has_patterns_in(interest::Scope scope) const;  // It looks at `matches_`.

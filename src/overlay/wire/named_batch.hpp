@@ -7,6 +7,7 @@
 #pragma once
 
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/group_types.hpp"
 
 namespace canopy::wire {
 
@@ -42,6 +43,28 @@ struct NamedEntry {
  private:
   static std::size_t name_size(std::string_view entry) noexcept {
     return load_big_endian<std::uint16_t>(entry.data() + sizeof(std::uint64_t));
+  }
+};
+
+// A plain batch whose messages have one name, and the ids from `first` on.
+struct UniformBatch {
+  MessageId first;
+  std::string_view name;
+  Batch batch;
+
+  // Calls `visit` with one or more named batches that have these messages.
+  template <class Visit>
+  void for_each_named_batch(const Visit& visit) const {
+    BatchWriter writer;
+    writer.reserve(batch.body.size() + batch.count * (named_prefix_size + name.size()),
+                   batch.count);
+    NamedEntry entry{first.sequence, name, {}};
+    for (BatchReader reader(batch.body.view(), batch.count); !reader.done(); ++entry.number) {
+      entry.content = reader.next();
+      if (!writer.has_room_for(entry.size())) visit(writer.finish());
+      entry.append_to(writer);
+    }
+    visit(writer.finish());
   }
 };
 

@@ -7,7 +7,7 @@ namespace {
 
 TEST(UnreportedLosses, AnUncertainLossIsReportedWithoutACount) {
   UnreportedLosses losses;
-  losses.note_missed(false);
+  losses.note_missed(1, false);
   EXPECT_TRUE(losses.may_have_missed());
   EXPECT_FALSE(losses.has_certain_loss());
 
@@ -20,9 +20,8 @@ TEST(UnreportedLosses, AnUncertainLossIsReportedWithoutACount) {
 
 TEST(UnreportedLosses, EachCauseIsCountedSeparatelyAndReportedOnce) {
   UnreportedLosses losses;
-  losses.note_missed(true);
-  losses.note_missed(true);
-  losses.note_overrun();
+  losses.note_missed(2, true);
+  losses.note_overrun(1);
 
   interest::pb::Frame frame;
   losses.report(7, false, frame);
@@ -39,7 +38,7 @@ TEST(UnreportedLosses, EachCauseIsCountedSeparatelyAndReportedOnce) {
 
 TEST(UnreportedLosses, WhatAFormerMemberHasMissedIsForgotten) {
   UnreportedLosses losses;
-  losses.note_missed(true);
+  losses.note_missed(1, true);
   interest::pb::Frame frame;
   losses.report(7, true, frame);
   EXPECT_FALSE(frame.has_missed());

@@ -11,6 +11,8 @@ endfunction()
 
 fanout_worker(canopy canopy::node)
 canopy_optimise(fanout_harness fanout-canopy)
+# The other workers do not link Asio, which the precompiled header needs.
+set_property(TARGET fanout_harness PROPERTY DISABLE_PRECOMPILE_HEADERS ON)
 canopy_link_first(fanout-canopy common overlay node)
 add_custom_target(fanout-workers DEPENDS fanout-canopy)
 

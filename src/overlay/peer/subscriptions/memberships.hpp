@@ -81,6 +81,8 @@ class Memberships {
   void meter_losses(Follower& follower, std::optional<std::uint64_t> reported = {});
   Run to_run(const std::string& creator, const wire::MessageId& publisher,
              const wire::Batch& named);
+  // The count is 0 if any of the messages is malformed.
+  Run to_run(const std::string& creator, const wire::UniformBatch& messages) const;
 
   // --- Subscribers that reconnect (memberships_resuming.cpp) ---
   // For a new subscription with a cursor: sets its first mark. Returns whether it continues from

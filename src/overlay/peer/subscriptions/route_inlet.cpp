@@ -111,15 +111,31 @@ void RouteInlet::add(const channel::Receiver::Share& share) {
   }
 }
 
+// An ArrivalOrder holds named batches. Malformed and restricted messages are left to add() too,
+// which counts them.
+bool RouteInlet::add_uniform(const wire::UniformBatch& messages) {
+  if (!orders_.empty()) return false;
+  const Run run = memberships_.to_run(creator_, messages);
+  if (run.count == 0) return false;
+  const bool is_allowed = interest_.receive(messages, creator_hash_);
+  if (!is_allowed) return false;
+  received_ += run.count;
+  push(run);
+  return true;
+}
+
 bool RouteInlet::commit() {
   for (const auto& [order, tag] : orders_) order->commit();
   if (!has_queues_ || joiner_.empty()) return true;
-  const auto [run, count] = memberships_.to_run(creator_, publisher_, joiner_.take());
-  for (const Follower& follower : followers_) {
-    if (follower.takes_route && !follower.order && count != 0)
-      follower.subscription().push(run, count);
-  }
+  const Run run = memberships_.to_run(creator_, publisher_, joiner_.take());
+  if (run.count != 0) push(run);
   return true;
+}
+
+void RouteInlet::push(const Run& run) {
+  for (const Follower& follower : followers_)
+    if (follower.takes_route && !follower.order)
+      follower.subscription().push(run.message, run.count);
 }
 
 void RouteInlet::report(const Lost& lost) {

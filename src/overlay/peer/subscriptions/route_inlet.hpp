@@ -6,6 +6,7 @@
 
 #include "overlay/delivery/parts.hpp"
 #include "overlay/peer/subscriptions/follower.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/share_joiner.hpp"
 
 namespace canopy::node {
@@ -40,9 +41,11 @@ class RouteInlet final : private channel::Receiver::Member {
  private:
   channel::Receiver::Room room() override;
   void add(const channel::Receiver::Share& share) override;
+  bool add_uniform(const wire::UniformBatch& messages) override;
   bool commit() override;
   void missed(std::uint64_t count, LossCause cause) override { report({count, true, cause}); }
   void report(const Lost& lost);
+  void push(const Run& run);
 
   void meter_losses();
   bool has_full_order() const;
