@@ -48,6 +48,12 @@ class Fuzz(unittest.TestCase):
         self.assertLess(totals["owed_exempt"] + totals["owed_not_judged"],
                         totals["owed_delivered"] / 20)
 
+    def test_the_streams_of_live_publishers_arrive_without_a_warning(self):
+        result = fuzz("--streams", "--twice", "--json", "--seeds", "1..3")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        totals = json.loads(result.stdout)
+        self.assertGreater(totals["owed_promised"], totals["owed_delivered"] / 2)
+
     def test_created_names_keep_their_rights_and_modes_in_cuts_and_power_failures(self):
         seeds = "1..500" if FULL and not SANITIZED else "1..4"
         result = fuzz("--names", "--encode", "--json", "--seeds", seeds)

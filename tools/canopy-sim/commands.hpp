@@ -81,6 +81,8 @@ struct FuzzCommand {
   bool patterns = false;
   bool turnover = false;
   bool names = false;
+  bool streams = false;
+  bool strict = false;
   bool no_clients = false;
   bool plans = false;
   std::string seeds;

@@ -39,14 +39,31 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 }
 
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
-  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}{5}", seed,
+  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}{5}{6}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
                      command.names      ? " --names"
+                     : command.streams  ? " --streams"
                      : command.turnover ? " --turnover"
                      : command.patterns ? " --whole"
                      : command.overload ? " --overload"
                                         : "",
-                     command.plans ? " --plans" : "", command.no_clients ? " --no-clients" : "");
+                     command.plans ? " --plans" : "", command.no_clients ? " --no-clients" : "",
+                     command.strict ? " --strict" : "");
+}
+
+sim::FuzzOptions options_of(const FuzzCommand& command, std::uint64_t seed, std::ostream* trace) {
+  return {.seed = seed,
+          .hard = command.hard,
+          .encode = command.encode,
+          .trace = trace,
+          .overload_only = command.overload,
+          .plans = command.plans,
+          .patterns_only = command.patterns,
+          .turnover_only = command.turnover,
+          .names_only = command.names,
+          .without_clients = command.no_clients,
+          .strict = command.strict,
+          .streams_only = command.streams};
 }
 
 // A failed assertion aborts: its seed is said first.
@@ -142,7 +159,8 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
       .add("owed_counted", owed.counted)
       .add("owed_told", owed.told)
       .add("owed_exempt", owed.exempt)
-      .add("owed_not_judged", owed.not_judged);
+      .add("owed_not_judged", owed.not_judged)
+      .add("owed_promised", owed.promised);
   if (failed != nullptr) line.add("failed_seed", *failed);
   std::puts(line.text().c_str());
 }
@@ -183,13 +201,9 @@ int run(const FuzzCommand& command) {
     const double of_all = static_cast<double>(range.last - range.first + 1);
     bar.show("fuzzing", static_cast<double>(seed - range.first) / of_all);
     prepare_for_abort(command, seed);
-    sim::FuzzOutcome outcome = sim::run_fuzz({seed, command.hard, command.encode, trace.stream(),
-                                              command.overload, command.plans, command.patterns,
-                                              command.turnover, command.names, command.no_clients});
+    sim::FuzzOutcome outcome = sim::run_fuzz(options_of(command, seed, trace.stream()));
     if (command.twice && outcome.findings.empty()) {
-      const auto again = sim::run_fuzz({seed, command.hard, command.encode, nullptr,
-                                        command.overload, command.plans, command.patterns,
-                                        command.turnover, command.names, command.no_clients});
+      const auto again = sim::run_fuzz(options_of(command, seed, nullptr));
       if (again.trace_hash != outcome.trace_hash) {
         outcome.findings.emplace_back("a second run has another trace hash");
       }

@@ -591,6 +591,7 @@ DeliveryTally& DeliveryTally::operator+=(const DeliveryTally& other) {
   told += other.told;
   exempt += other.exempt;
   not_judged += other.not_judged;
+  promised += other.promised;
   return *this;
 }
 

@@ -30,6 +30,7 @@ struct DeliveryTally {
   std::uint64_t told = 0;        // covered by a report of unknown size
   std::uint64_t exempt = 0;      // lost in a way that the manual states
   std::uint64_t not_judged = 0;  // the subscriber ended before the message or report was due
+  std::uint64_t promised = 0;    // of all these, those that check_streams() requires to arrive
 
   DeliveryTally& operator+=(const DeliveryTally& other);
 };

@@ -16,6 +16,7 @@
 #include "sim/fuzz/fuzz_names.hpp"
 #include "sim/fuzz/fuzz_overload.hpp"
 #include "sim/fuzz/fuzz_runner.hpp"
+#include "sim/fuzz/fuzz_streams.hpp"
 #include "sim/fuzz/fuzz_turnover.hpp"
 #include "sim/fuzz/fuzz_whole.hpp"
 #include "sim/fuzz/fuzz_work.hpp"
@@ -601,6 +602,11 @@ void FuzzRunner::end_faults() {
 
 FuzzOutcome run_fuzz(const FuzzOptions& options) {
   if (options.names_only) return run_names(options);
+  if (options.streams_only) {
+    FuzzOutcome outcome;
+    run_streams(options, outcome);
+    return outcome;
+  }
   if (options.patterns_only || options.turnover_only) {
     FuzzOutcome outcome;
     options.turnover_only ? run_turnover(options, outcome) : run_whole_peers(options, outcome);

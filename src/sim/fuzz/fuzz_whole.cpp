@@ -9,6 +9,7 @@
 #include <canopy/pattern.hpp>
 
 #include "overlay/delivery/parts.hpp"
+#include "sim/check/stream_checker.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
 #include "sim/fuzz/fuzz_clients.hpp"
 
@@ -22,6 +23,7 @@ class WholeRun {
  public:
   WholeRun(const FuzzOptions& options, FuzzOutcome& outcome)
       : outcome_(outcome),
+        is_strict_(options.strict),
         random_(options.seed * 3 + 1),
         route_random_(options.seed * 3 + 2),
         load_random_(~options.seed),
@@ -343,6 +345,10 @@ class WholeRun {
 
   void judge() {
     Findings findings = check_guarantees(cluster_.history(), outcome_.guarantees);
+    if (is_strict_) {
+      std::ranges::move(check_streams(cluster_.history(), outcome_.guarantees),
+                        std::back_inserter(findings));
+    }
     for (NodeIndex node = 0; node < cluster_.size(); ++node) {
       if (!cluster_.simulation().stopped(node) && !cluster_.uses_interest_table(node))
         findings.push_back(fmt::format("node {} does not use the interest table", node));
@@ -361,6 +367,7 @@ class WholeRun {
   }
 
   FuzzOutcome& outcome_;
+  const bool is_strict_;
   Random random_;
   Random route_random_;
   Random load_random_;

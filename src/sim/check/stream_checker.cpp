@@ -1,0 +1,189 @@
+#include "sim/check/stream_checker.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <canopy/pattern.hpp>
+
+#include "sim/check/client_history.hpp"
+
+namespace canopy::sim {
+namespace {
+
+constexpr Duration promised_outage_max = std::chrono::seconds(20);
+// Failures that follow each other within this time count as one outage.
+constexpr Duration recovery_time_min = std::chrono::seconds(5);
+
+bool is_outage(const FaultRecord& fault) { return fault.kind > FaultKind::kill; }
+
+// The faults are in the order in which they began.
+bool has_long_outage(const ClientHistory& history) {
+  MonoTime from = {};
+  MonoTime until = MonoTime::min();
+  for (const FaultRecord& fault : history.faults) {
+    if (!is_outage(fault)) continue;
+    if (fault.from - recovery_time_min > until) from = fault.from;
+    until = std::max(until, fault.until);
+    if (until - from > promised_outage_max) return true;
+  }
+  return false;
+}
+
+// Judges one subscriber. It reports only the first breach of each rule.
+class StreamChecker {
+ public:
+  StreamChecker(const ClientHistory& history, std::size_t index, Findings& findings)
+      : history_(history),
+        index_(index),
+        one_(history.subscribers[index]),
+        findings_(findings),
+        copies_(history.sent.size()) {
+    for (const ReceivedRecord& received : one_.received) ++copies_.at(received.number);
+  }
+
+  void check(DeliveryTally& tally) {
+    const bool is_pattern = looks_like_pattern(one_.name);
+    if (!one_.queue_group.empty() || (!is_pattern && !is_best_effort(one_.name))) return;
+    check_repeats();
+    check_order();
+    check_counts();
+    if (!is_covered()) return;
+    check_losses(tally);
+    check_reports();
+  }
+
+ private:
+  const GroupRecord* created(const std::string& name) const {
+    const auto found = history_.groups.find(name);
+    return found == history_.groups.end() ? nullptr : &found->second;
+  }
+
+  bool is_best_effort(const std::string& name) const {
+    const GroupRecord* group = created(name);
+    return !group || group->mode == GroupMode::best_effort;
+  }
+
+  bool matches(const SentRecord& sent) const { return pattern_matches(one_.name, sent.name); }
+
+  // Whether the message is part of a best-effort stream whose publisher's daemon has not ended.
+  bool is_in_live_stream(const SentRecord& sent) const {
+    const auto ends_it = [&](const FaultRecord& fault) {
+      return (fault.kind == FaultKind::kill || fault.kind == FaultKind::stop) &&
+             fault.nodes.front() == sent.node && fault.until >= sent.sent_at;
+    };
+    return sent.kind == SendKind::publish && !sent.may_repeat && is_best_effort(sent.name) &&
+           std::ranges::none_of(history_.faults, ends_it);
+  }
+
+  bool is_owed(const SentRecord& sent) const {
+    const GroupRecord* group = created(sent.name);
+    return sent.acknowledged() && sent.sent_at > one_.joined_at && matches(sent) &&
+           (!group || group->admitted.empty()) && is_in_live_stream(sent);
+  }
+
+  // Whether the manual promises every message to this subscriber. A subscription that is made
+  // during an outage has no past.
+  bool is_covered() const {
+    const auto precedes_join = [this](const FaultRecord& fault) {
+      return fault.is_failure() && fault.from <= one_.joined_at &&
+             fault.until + failure_aftermath >= one_.asked_at;
+    };
+    const bool has_stayed = one_.ended_at == never && one_.late_returns.empty();
+    return has_stayed && !one_.may_drop && !one_.is_unawaited &&
+           (one_.has_positions || !one_.has_resumed) && !has_long_outage(history_) &&
+           std::ranges::none_of(history_.faults, precedes_join);
+  }
+
+  void check_repeats() {
+    for (std::size_t number = 0; number < copies_.size(); ++number) {
+      if (copies_[number] > 1 && is_in_live_stream(history_.sent[number]))
+        return find("repeat", describe(number));
+    }
+  }
+
+  // A created group has an order of its own, and all other names of a pattern share one.
+  void check_order() {
+    using Stream = std::tuple<NodeIndex, std::size_t, std::uint64_t, const GroupRecord*>;
+    std::map<Stream, std::size_t> latest;
+    for (const ReceivedRecord& received : one_.received) {
+      const SentRecord& sent = history_.sent[received.number];
+      if (!is_owed(sent) || copies_[received.number] > 1) continue;
+      const std::uint64_t sender = one_.has_positions ? 0 : sent.sender;
+      const Stream stream{sent.node, sent.client, sender, created(sent.name)};
+      const std::size_t before = std::exchange(latest[stream], received.number);
+      if (before > received.number)
+        return find("order", fmt::format("{} came after {}", describe(received.number), before));
+    }
+  }
+
+  void check_counts() {
+    std::uint64_t lacking = 0;
+    for (std::size_t number = 0; number < copies_.size(); ++number) {
+      const SentRecord& sent = history_.sent[number];
+      const bool may_be_for_it = sent.completed_at > one_.asked_at - recovery_time_min;
+      if (copies_[number] == 0 && may_be_for_it && matches(sent)) ++lacking;
+    }
+    std::uint64_t counted = 0;
+    for (const LossRecord& loss : one_.losses) counted += loss.count;
+    if (counted > lacking)
+      find("count", fmt::format("{} losses were reported, but it lacks {}", counted, lacking));
+  }
+
+  void check_losses(DeliveryTally& tally) {
+    std::vector<std::size_t> lost;
+    for (std::size_t number = 0; number < copies_.size(); ++number) {
+      if (!is_owed(history_.sent[number])) continue;
+      ++tally.promised;
+      if (copies_[number] == 0) lost.push_back(number);
+    }
+    if (!lost.empty())
+      find("loss", fmt::format("it lacks {}, first {}", lost.size(), describe(lost.front())));
+  }
+
+  // A report needs a message that may have been lost.
+  void check_reports() {
+    for (const LossRecord& loss : one_.losses) {
+      const auto may_explain = [&](const SentRecord& sent) {
+        return sent.kind == SendKind::publish && matches(sent) && sent.sent_at <= loss.at &&
+               !is_in_live_stream(sent);
+      };
+      if (std::ranges::any_of(history_.sent, may_explain)) continue;
+      return find("report", fmt::format("count {}, cause {}, at {}", loss.count,
+                                        static_cast<int>(loss.cause), seconds_of(loss.at)));
+    }
+  }
+
+  static std::string seconds_of(MonoTime time) {
+    return fmt::format("{:.3f} s", std::chrono::duration<double>(time.time_since_epoch()).count());
+  }
+
+  std::string describe(std::size_t number) const {
+    const SentRecord& sent = history_.sent[number];
+    return fmt::format("message {} from node {} to '{}' at {}", number, sent.node, sent.name,
+                       seconds_of(sent.sent_at));
+  }
+
+  void find(std::string_view rule, const std::string& what) {
+    findings_.push_back(fmt::format("{}: subscriber {} of '{}' at node {}: {}", rule, index_,
+                                    one_.name, one_.node, what));
+  }
+
+  const ClientHistory& history_;
+  const std::size_t index_;
+  const SubscriberRecord& one_;
+  Findings& findings_;
+  std::vector<unsigned> copies_;  // How often the subscriber has got each message.
+};
+
+}  // namespace
+
+Findings check_streams(const ClientHistory& history, DeliveryTally& tally) {
+  Findings findings;
+  for (std::size_t index = 0; index < history.subscribers.size(); ++index)
+    StreamChecker(history, index, findings).check(tally);
+  return findings;
+}
+
+}  // namespace canopy::sim
