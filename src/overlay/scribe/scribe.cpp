@@ -534,6 +534,7 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
   view.children = group->children.peers();
   view.ordered = group->order != nullptr;
   view.position = group->position();
+  view.keeps_history = group->keeps_history;
   view.access = group->list();
   const MemberTally below = tally_of(*group, parts_->core.now());
   view.below = {below.members, below.complete == 1};

@@ -49,6 +49,7 @@ struct GroupView {
   wire::AccessRef access;   // as far as this node knows; null: everybody may everything
   MemberCount below;        // members in its subtree, itself included
   wire::Position last;      // the stamp of the latest message that is here; none if there is none
+  bool keeps_history = false;  // as a former root, which needs no member or child for that
 };
 
 class Scribe final : public pastry::Application {

@@ -656,6 +656,7 @@ void Ordering::expire(GroupOrder& order) {
 
 void Ordering::tick() {
   for (const Id& id : pass_timers_.take_due(core_.now())) continue_passing(id);
+  for (const Id& id : stay_timers_.take_due(core_.now())) end_stay(id);
   for (const Id& id : timers_.take_due(core_.now())) {
     Group* group = table_.find(id);
     if (group && group->order) look_at(*group, id);

@@ -109,7 +109,10 @@ class Ordering {
   void resign(Group& group);
   // The last position given.
   wire::Position last_position(const Id& id) const;
-  void handed_over(Group& group, PeerRef to);
+  // Passes the history on. If no other peer of the tree has it, this node also stays in the tree
+  // for as long as it is kept, because the new root may fail before absent subscribers have
+  // resumed.
+  void handed_over(Group& group, const Id& id, PeerRef to);
 
   // The group is not ordered any more.
   void drop(Group& group, const Id& id);
@@ -119,7 +122,9 @@ class Ordering {
   void serve(Group& group, const Id& id, const wire::Publish& publish);
 
   void tick();
-  MonoTime next_deadline() const { return std::min(timers_.next(), pass_timers_.next()); }
+  MonoTime next_deadline() const {
+    return std::min({timers_.next(), pass_timers_.next(), stay_timers_.next()});
+  }
 
  private:
   GroupOrder& ensure(Group& group, const Id& id);
@@ -151,6 +156,7 @@ class Ordering {
   void remind(Group& group, const Id& id);
   void pass_history(const Group& group, PeerRef to);
   void continue_passing(const Id& id);
+  void end_stay(const Id& id);
   void expire(GroupOrder& order);
   void look_at(Group& group, const Id& id);
   void schedule(GroupOrder& order, const Id& id);
@@ -172,6 +178,7 @@ class Ordering {
   };
   std::map<Id, Passing> passing_;
   DeadlineSet<Id> pass_timers_;
+  DeadlineSet<Id> stay_timers_;  // for the end of Group::keeps_history
 };
 
 }  // namespace canopy::scribe

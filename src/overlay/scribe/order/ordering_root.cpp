@@ -8,6 +8,7 @@
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/order/ordering.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
+#include "overlay/scribe/tree/tree.hpp"
 
 namespace canopy::scribe {
 
@@ -116,15 +117,26 @@ void Ordering::resign(Group& group) {
   group.order->frozen = false;
 }
 
-void Ordering::handed_over(Group& group, PeerRef to) {
+void Ordering::handed_over(Group& group, const Id& id, PeerRef to) {
   resign(group);
   if (!group.order) return;
   for (const wire::Publish& publish : group.order->waiting.take_all(core_.now()))
     core_.send(to, publish);
   if (group.order->scope == EpochScope::withdrawn) return;
-  // A pattern does not resume, but its members may lack what a root without any has accepted.
+  // Nobody resumes in an internal group, but members may lack what a root without any has accepted.
   const bool was_alone = !group.is_member() && group.children.empty();
   if (!is_internal(*group.name()) || was_alone) pass_history(group, to);
+  if (!was_alone || !is_user_group(*group.name()) || core_.departing) return;
+  if (group.order->stream.history().empty()) return;
+  group.keeps_history =
+      core_.start_timer(stay_timers_, id, core_.now() + core_.config.history_age_max);
+}
+
+void Ordering::end_stay(const Id& id) {
+  Group* group = table_.find(id);
+  if (!group || !group->keeps_history) return;
+  group->keeps_history = false;
+  tree_.prune(id);
 }
 
 // Subscribers that are away resume at the new root. It gets the newest items first, so that its

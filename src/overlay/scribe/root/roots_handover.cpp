@@ -180,7 +180,7 @@ void Roots::handed_over_to(PeerRef peer, const Id& id) {
   if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
   losses_.recovery()->ledgers().handed_over(*group, id, peer);
   tree_.step_down_below(*group, id, peer);
-  ordering_.handed_over(*group, peer);
+  ordering_.handed_over(*group, id, peer);
   if (search_.contains(id)) redirect_search(id, peer);
   if (group->needed() && !core_.departing) {
     tree_.look_for_parent(id, Duration::zero());

@@ -107,10 +107,14 @@ bool Roots::needs_root(const Id& id, const Search& search) const {
 // early for that. Returns whether it has prolonged, redirected or given up the search.
 bool Roots::postpone_takeover(const Id& id) {
   const RootRecord* record = registry_.find(id);
-  const bool is_ordered = record ? is_user_ordered(record->state) && !record->state.deleted()
-                                 : has_user_order(table_.find(id));
-  if (!core_.config.maintenance || !is_ordered) return false;
   const Search& search = search_.at(id);
+  const auto has_order = [](const wire::GroupState& state) {
+    return is_user_ordered(state) && !state.deleted();
+  };
+  const bool is_ordered =
+      record ? has_order(record->state)
+             : has_user_order(table_.find(id)) || (search.best && has_order(*search.best));
+  if (!core_.config.maintenance || !is_ordered) return false;
   if (record && record->is_own()) {
     if (!expects_replacement(id, *record, search)) return false;
   } else if (is_cut_off()) {
@@ -141,19 +145,20 @@ bool Roots::expects_replacement(const Id& id, const RootRecord& record,
 }
 
 // Only the failed root's children know where its order has ended, so its successor gives them time
-// to rejoin. The wait is shorter if some position is known already.
+// to rejoin. The wait is shorter if some position is known already. A root that restarts before it
+// has been evicted is its own successor, and counts that time from its start.
 bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   const RootRecord* record = registry_.find(id);
-  const bool root_has_died =
-      record && record->is_rootless() && !core_.pastry.has_left(record->root);
-  if (!root_has_died || core_.pastry.leaf_set().empty()) return false;
+  const bool root_has_left = record && record->is_rootless() && core_.pastry.has_left(record->root);
+  if (root_has_left || core_.pastry.leaf_set().empty()) return false;
   const Group* group = table_.find(id);
   const bool knows_end = group && Ordering::recoverable(*group, false).end;
   const Duration heartbeat = core_.config.heartbeat_interval;
   const Duration longest = core_.answer_time(OrphanWait::after_silence(heartbeat));
   const Duration wait = knows_end ? core_.answer_time(heartbeat / 2) : longest;
-  const MonoTime rejoined_at =
-      std::max(orphans_until(), failures().isolation.last_eviction_at() + wait);
+  const MonoTime orphaned_at =
+      std::max(failures().isolation.last_eviction_at(), core_.ring_changes.quiet_since());
+  const MonoTime rejoined_at = std::max(orphans_until(), orphaned_at + wait);
   return core_.now() < std::min(search.started + longest, rejoined_at);
 }
 

@@ -119,6 +119,7 @@ class Group {
   std::uint32_t unmarked_bytes = 0;   // at the root: sent since the last CreditRequest
   std::uint32_t anycasts_taken = 0;   // that want no reply; wraps around
   bool has_plans = false;             // PlanTable has an entry for this stay in the tree
+  bool keeps_history = false;         // as an ordered group's former root (Ordering::handed_over)
   bool unannounced = false;           // at the root: patterns have to join before its first message
 
   // Empty exactly in the stage `none`.
@@ -176,7 +177,9 @@ class Group {
     return admitted || (been_in_tree_ && !restricts_joining(list()));
   }
   // Whether there is a reason to be in the tree.
-  bool needed() const noexcept { return is_member() || !children.empty() || root_role(); }
+  bool needed() const noexcept {
+    return is_member() || !children.empty() || root_role() || keeps_history;
+  }
 
   PeerRef parent() const noexcept { return parent_; }
   // The parent before, unless it knows already that it no longer is one.

@@ -518,6 +518,7 @@ void Tree::dissolve(wire::JoinRefused refusal) {
     listener_.stream_ends(*group, refusal);
   tell_end(id, error_of(reason, core_.config));
   if (group->root_role()) group->step_down();
+  group->keeps_history = false;
   prune(id);
 }
 

@@ -302,6 +302,7 @@ void Tree::depart() {
     Group& group = *table_.find(id);
     joins_.stop(id);
     group.local.end();
+    group.keeps_history = false;
     table_.members_changed(id);
     waiters_.complete(core_, id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) send_off(group, id, peer);
