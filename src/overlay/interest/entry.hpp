@@ -110,6 +110,8 @@ class Entry {
   bool token_only : 1 = false;
   bool shares_channel : 1 = false;
   bool at_most_once : 1 = false;
+  // It is away, and an entry that came after it with the same text has been removed since.
+  mutable bool has_returned : 1 = false;
 
  private:
   friend class Index;

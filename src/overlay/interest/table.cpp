@@ -29,6 +29,11 @@ std::map<std::uint64_t, std::uint64_t> versions_by_mark(const pb::Fetch& fetch) 
 
 std::string_view first_segment(std::string_view name) { return name.substr(0, name.find('.')); }
 
+// Whether the subscriber of the entry that is away may have come back with this one.
+bool succeeds(const Entry& entry, const Entry& away) {
+  return entry.stage == FilterStage::active && entry.since > away.since;
+}
+
 }  // namespace
 
 Table::~Table() {
@@ -227,6 +232,8 @@ void Table::remove_filter(Owner& owner, std::uint64_t id) {
         entry.targets().literal ? std::string_view(text) : first_segment(text);
     ended_at_[static_cast<std::uint16_t>(hash_name(creator, key))] = applied_at_;
   }
+  for (const Entry* other : entry.targets().subscribers)
+    if (other->is_away() && succeeds(entry, *other)) other->has_returned = true;
   index_.remove(entry);
   owner.filters.erase(found);
 }
@@ -260,11 +267,9 @@ bool Table::awaits_pattern(MonoTime since) const {
   for (const auto& [peer, owner] : owners_) {
     if (!peers_.is_superseded(peer)) continue;
     for (const auto& [id, filter] : owner.filters) {
-      const auto succeeds = [&away = filter](const Entry* other) {
-        return other->stage == FilterStage::active && other->since > away.since;
-      };
-      if (filter.is_away() && filter.kind != FilterKind::direct && filter.since >= since &&
-          std::ranges::none_of(filter.targets().subscribers, succeeds))
+      if (!filter.is_away() || filter.has_returned || filter.kind == FilterKind::direct) continue;
+      const auto is_successor = [&](const Entry* other) { return succeeds(*other, filter); };
+      if (filter.since >= since && std::ranges::none_of(filter.targets().subscribers, is_successor))
         return true;
     }
   }

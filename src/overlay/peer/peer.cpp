@@ -9,6 +9,8 @@ namespace canopy::peer {
 namespace {
 
 constexpr Duration departure_poll_interval = std::chrono::milliseconds(5);
+// Subscribers that are catching up can keep a stopping peer for so many times its departure time.
+constexpr int catch_up_stretch = 9;
 constexpr Duration ring_standing_lifetime = std::chrono::milliseconds(100);
 constexpr Duration slow_root_log_interval = std::chrono::minutes(1);
 
@@ -41,13 +43,17 @@ void Peer::depart(const std::function<void()>& leaving) {
   const Duration time_max = context_.options.departure_time_max * 3 / 5;
   const MonoTime began = host_.now();
   // The steps are defined from the last to the first. The peer hands back work, interrupts the
-  // subscribers that will reconnect, serves their fetches, and leaves.
+  // subscribers that will reconnect, serves their fetches, lets subscribers catch up, and leaves.
   const auto leave = [this, leaving, time_max] {
     scribe().drain_roots();
     leave_when_drained(leaving, host_.now() + time_max);
   };
-  const auto serve = [this, leave, began, time_max] {
-    serve_resumers(leave, resumers_expected_until(began), host_.now() + 3 * time_max);
+  const auto catch_up = [this, leave, began] {
+    const MonoTime deadline = began + catch_up_stretch * context_.options.departure_time_max;
+    serve_backlogs(leave, deadline, {.copies = interest_.kept_copies()});
+  };
+  const auto serve = [this, catch_up, began, time_max] {
+    serve_resumers(catch_up, resumers_expected_until(began), host_.now() + 3 * time_max);
   };
   memberships_.work().depart(time_max, [this, serve, time_max] {
     interrupt_subscribers(serve, host_.now() + 2 * time_max);
@@ -79,6 +85,21 @@ void Peer::serve_resumers(const std::function<void()>& then, MonoTime until, Mon
     until = std::max(until, host_.now() + 2 * heartbeat);
   if (host_.now() >= std::min(until, deadline)) return then();
   host_.after(heartbeat / 10, [=, this] { serve_resumers(then, until, deadline); });
+}
+
+// Stays while subscribers get through the messages that this peer has kept for them: members fetch
+// one page after another, and routes confirm their kept copies.
+void Peer::serve_backlogs(const std::function<void()>& then, MonoTime deadline,
+                          RouteBacklog routes) {
+  if (state_ != NodeState::departing) return;
+  const MonoTime now = host_.now();
+  const Duration heartbeat = scribe().config().heartbeat_interval;
+  const std::size_t copies = interest_.kept_copies();
+  if (copies < routes.copies || routes.stalls_at == never) routes.stalls_at = now + heartbeat;
+  routes.copies = copies;
+  const bool is_moving = scribe().is_fetch_unfinished() || (copies != 0 && now < routes.stalls_at);
+  if (!is_moving || now >= deadline) return then();
+  host_.after(departure_poll_interval, [=, this] { serve_backlogs(then, deadline, routes); });
 }
 
 // The kept messages end with this process. They may be needed by its own subscribers, which resume

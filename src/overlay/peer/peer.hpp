@@ -166,6 +166,11 @@ class Peer final : private scribe::Events {
   void interrupt_subscribers(const std::function<void()>& then, MonoTime deadline);
   void serve_resumers(const std::function<void()>& then, MonoTime until, MonoTime deadline);
   MonoTime resumers_expected_until(MonoTime stopping_since);
+  struct RouteBacklog {
+    std::size_t copies = 0;      // The kept copies at the latest check.
+    MonoTime stalls_at = never;  // Their number must have fallen by then.
+  };
+  void serve_backlogs(const std::function<void()>& then, MonoTime deadline, RouteBacklog routes);
   void leave_when_drained(const std::function<void()>& leaving, MonoTime deadline);
 
   Host& host_;

@@ -335,6 +335,10 @@ bool Scribe::is_resending() const {
          (parts_->recoveries.exists() && parts_->recoveries->source().is_needed());
 }
 
+bool Scribe::is_fetch_unfinished() const {
+  return parts_->recoveries.exists() && parts_->recoveries->source().is_fetch_unfinished();
+}
+
 std::uint64_t Scribe::access_version(const Id& id) const {
   const Group* group = parts_->table.find(id);
   const wire::AccessRef list = group ? group->list() : nullptr;

@@ -196,6 +196,8 @@ class Scribe final : public pastry::Application {
   MonoTime neighbor_returned_at() const;
   // Whether members are fetching messages that this node has published, or askers lack replies.
   bool is_resending() const;
+  // Whether a member is part of the way through fetching this node's kept messages.
+  bool is_fetch_unfinished() const;
   // The memory for such messages, and the age up to which all are kept.
   struct Retained {
     std::size_t bytes = 0;

@@ -1,5 +1,8 @@
 #include "overlay/scribe/recovery/source.hpp"
 
+#include <algorithm>
+
+#include "base/find.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::scribe::recovery {
@@ -80,6 +83,11 @@ bool Source::is_awaited_by_member(const Id& id) {
 
 // --- Fetches ---
 
+bool Source::is_fetch_unfinished() const {
+  return std::ranges::any_of(next_fetch_by_,
+                             [this](const auto& group) { return context_.now() < group.second; });
+}
+
 // Only the group's root may have the messages. The answer to any other peer is therefore routed to
 // the group's id, so that nobody can read the history out by asking.
 void Source::on_fetch(PeerRef from, const Fetch& fetch) {
@@ -89,14 +97,23 @@ void Source::on_fetch(PeerRef from, const Fetch& fetch) {
   const SendHistory::Stream* stream = history_.find(fetch.group);
   const bool is_direct = from && (from == core.self || (stream != nullptr && from == stream->root));
   const PeerRef hop = is_direct ? from : core.pastry.next_hop(fetch.group);
-  if (hop && is_being_answered(context_, hop, fetch)) return;
+  // A member repeats its fetch for as long as the page waits for a link.
+  const MonoTime repeated_by = context_.now() + 2 * context_.retry_time(0);
+  if (hop && is_being_answered(context_, hop, fetch)) {
+    if (MonoTime* expected = find_mapped(next_fetch_by_, fetch.group))
+      *expected = std::max(*expected, repeated_by);
+    return;
+  }
   // This stands if the stream has expired, or belongs to an earlier process of this peer.
   Page page = Page::all_lost(fetch);
   if (stream != nullptr && same_publisher(fetch.stream, self) &&
       stream->number == fetch.stream.sequence) {
-    page = SendHistory::read(*stream, fetch.after,
-                             std::min(fetch.until, settled_index(fetch.group, *stream)),
+    const std::uint64_t until = std::min(fetch.until, settled_index(fetch.group, *stream));
+    page = SendHistory::read(*stream, fetch.after, until,
                              std::min(page_bytes_max, core.config.body_max), context_.now());
+    // It asks for the next page when this one has crossed all links, and its subscribers have room.
+    const MonoTime continued_by = context_.now() + fetching_heartbeats * context_.heartbeat();
+    next_fetch_by_[fetch.group] = page.end < until ? continued_by : repeated_by;
     page.stream = fetch.stream;
     for (KeptBatch& batch : page.batches)
       batch.position = context_.host.position_of(fetch.group, batch);
@@ -195,6 +212,9 @@ void Source::tick() {
   for (const Id& group : reminders_.take_due(now)) remind(group);
   if (now < review_at_) return;
   review_roots();
+  std::erase_if(next_fetch_by_, [&](const auto& group) {
+    return group.second + fetching_heartbeats * context_.heartbeat() < now;
+  });
   // On a slow link, catching up can take longer than the outage. Expiry therefore pauses while
   // members fetch, for up to one retention time. The history's budget still holds.
   const bool is_fetched_from = now < fetched_at_ + fetching_heartbeats * context_.heartbeat();

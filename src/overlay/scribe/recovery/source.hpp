@@ -4,6 +4,8 @@
 // A page never contains a publish that has failed or may still be refused. Not thread-safe.
 #pragma once
 
+#include <map>
+
 #include <boost/container/flat_map.hpp>
 
 #include "overlay/scribe/recovery/context.hpp"
@@ -28,6 +30,8 @@ class Source {
   std::optional<Mark> mark_of(const Id& group);
   // Whether members are fetching messages, or are about to.
   bool is_needed() const { return context_.now() < needed_until_; }
+  // Whether a member has lately asked for a page, and is expected to ask again.
+  bool is_fetch_unfinished() const;
   // Whether one of the last seconds' messages is still on its way back to this node's member.
   bool is_awaited_by_member();
   bool is_awaited_by_member(const Id& id);
@@ -54,6 +58,8 @@ class Source {
   // reviews since that batch.
   boost::container::flat_map<PeerRef, unsigned> watched_;
   DeadlineSet<Id> reminders_;  // It has the groups whose reminder no root has answered yet.
+  // The groups that are being fetched, each with the time by which its next fetch must come.
+  std::map<Id, MonoTime> next_fetch_by_;
   MonoTime review_at_ = never;
   MonoTime fetched_at_ = MonoTime::min();  // When a page with batches was last sent.
   MonoTime expired_at_ = {};               // When old batches were last dropped.
