@@ -77,7 +77,7 @@ struct Message {
   std::uint64_t epoch = 0;     // of the group's order; 0 in best-effort groups
   std::uint64_t position = 0;  // within the epoch; 0 in best-effort groups
   bool anycast = false;        // only this member got it
-  bool last = false;           // it was published before this member joined (JoinOptions::last)
+  bool last = false;           // it is from before the join, or was lost (JoinOptions::last)
   Headers headers;
   Payload payload;
   std::optional<WantedReply> request{};

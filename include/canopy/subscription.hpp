@@ -62,7 +62,7 @@ struct JoinOptions {
   bool presence = false;  // yields Presence
   // The group's last message comes first, marked, and then what follows it; NoLast, if
   // there was none, within some seconds. Where something is published just then,
-  // that may come in its stead.
+  // that may come in its stead. If a loss includes the last message, that follows the report.
   bool last = false;
   // Unset selects the node's default. A member of a queue group never lags: unless its policy is
   // FlowPolicy::drop, publishers wait for it.

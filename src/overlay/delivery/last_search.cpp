@@ -123,14 +123,14 @@ void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   const wire::GroupState* state = host_.scribe.root_state(id);
   if (!state || state->access || state->deleted() || state->mode != wire::GroupMode::best_effort)
     return;
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(state->name.creator, state->name.name));
   if (!found) {
-    host_.scribe.doubt_last(id);
+    host_.scribe.doubt_last(id, counts ? counts->waived_until : MonoTime::min());
     return;
   }
   wire::Multicast& message = found->message;
   message.group = id;
-  const interest::NameCounts* counts =
-      index_.find_name(interest::hash_name(state->name.creator, state->name.name));
   const std::optional<wire::Multicast> known = host_.scribe.kept_last(message.group);
   const bool replaces = !known || (wire::same_publisher(known->id, message.id)
                                        ? known->id.sequence < message.id.sequence

@@ -256,11 +256,11 @@ void Scribe::keep_last(wire::Multicast message) {
   parts_->table.passed(message);
 }
 
-void Scribe::doubt_last(const Id& id) {
+void Scribe::doubt_last(const Id& id, MonoTime bypassed_until) {
   const Group* group = parts_->table.find(id);
-  if (group && group->standing() == Standing::root && !group->order &&
-      count_of(group->last_number) == 0)
-    parts_->table.last.forget(id);
+  if (!group || group->standing() != Standing::root || group->order) return;
+  LastStore& last = parts_->table.last;
+  if (count_of(group->last_number) == 0 || last.passed_at(id) <= bypassed_until) last.forget(id);
 }
 
 wire::StreamState Scribe::stream(const Id& id) const {

@@ -146,8 +146,8 @@ class Scribe final : public pastry::Application {
   // At the root: this message has bypassed the tree, and is the group's last one.
   void keep_last(wire::Multicast message);
   // A route may have taken a later message with it. Nothing happens if the tree has had one since
-  // retire_positions().
-  void doubt_last(const Id& id);
+  // retire_positions(), and after publishers were last allowed to bypass this root.
+  void doubt_last(const Id& id, MonoTime bypassed_until);
   // Whether a best-effort group has a hole or a change of root that is still to be reported.
   bool has_unreported_loss(const Id& group) const;
   // Identifies the access list that this peer has for the group; 0 if it has none.

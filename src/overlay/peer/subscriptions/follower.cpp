@@ -45,11 +45,14 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
     const auto rest = static_cast<std::uint32_t>(number - resumed_after);
     Message run = message;
     take_from_run(run, multicast.count, multicast.count - rest, nullptr);
+    note_given(run, rest);
     return subscription_->push(std::move(run), rest, multicast.sequence, own(mark));
   }
-  if (multicast.epoch == 0)
-    return held_ ? hold(message, multicast.count, own(mark))
-                 : subscription_->push(message, multicast.count, multicast.sequence, own(mark));
+  if (multicast.epoch == 0) {
+    if (held_) return hold(message, multicast.count, own(mark));
+    note_given(message, multicast.count);
+    return subscription_->push(message, multicast.count, multicast.sequence, own(mark));
+  }
   const wire::Position position{multicast.epoch, multicast.sequence};
   const wire::Position before{multicast.epoch, multicast.sequence - multicast.count};
   if (is_over(history)) tell_rest();
@@ -60,7 +63,7 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
   if (is_live && position_.epoch < before.epoch && !history->covers(position_)) position_ = before;
   if (position_ == before && is_live && subscription_->offer(message, multicast.count)) {
     position_ = position;
-    ends_in_loss_ = false;
+    note_given(message, multicast.count);
   } else {
     // The history lacks the handle for a reply, so a request must come from its own call.
     catch_up_to(position, history, [&](const wire::Multicast& kept, Message& into) {
@@ -73,7 +76,7 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
 
 void Follower::gap(const scribe::Missed& missed, const scribe::OrderHistory* history,
                    const Translate& translate) {
-  if (!position_) return subscription_->push(to_gap(missed));
+  if (!position_) return report(to_gap(missed));
   catch_up(history, translate);
 }
 
@@ -90,7 +93,7 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
   if (!history->covers(position_)) {
     if (!subscription_->has_room()) return;
     const auto missed = scribe::missed_by(wire::LostUpTo{{}, history->base()}, position_);
-    subscription_->miss(to_gap(*missed, LossCause::slow_subscriber));
+    miss(to_gap(*missed, LossCause::slow_subscriber));
     position_ = history->base();
   }
   while (const scribe::OrderItem* item =
@@ -114,11 +117,13 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
 
 // Offers the messages after position_. A malformed one is skipped alone.
 bool Follower::offer(const wire::Multicast& multicast, const Translate& translate) {
-  ends_in_loss_ = false;
   if (multicast.in_routes && takes_route) return true;
   const wire::Multicast rest = scribe::rest_after(multicast, position_);
-  if (Message message; translate(rest, message))
-    return subscription_->offer(std::move(message), rest.count);
+  if (Message message; translate(rest, message)) {
+    const bool is_taken = subscription_->offer(message, rest.count);
+    if (is_taken) note_given(message, rest.count);
+    return is_taken;
+  }
   if (rest.count == 1) return true;
   for (const wire::Multicast& single : wire::split(rest)) {
     if (!offer(single, translate)) return false;
@@ -129,10 +134,9 @@ bool Follower::offer(const wire::Multicast& multicast, const Translate& translat
 
 // --- Resuming ---
 
-bool Follower::resume(const wire::Position& after, bool wants_last,
-                      const scribe::OrderHistory* history, const Translate& translate) {
+bool Follower::resume(const wire::Position& after, const scribe::OrderHistory* history,
+                      const Translate& translate) {
   position_ = after;
-  wants_last_ = wants_last;
   // If the order has ended, there is nothing to replay, and the loss is not the subscriber's fault.
   if (!is_over(history)) enter(Stage::replaying);
   catch_up(history, translate);
@@ -149,13 +153,14 @@ void Follower::restart(const wire::Position& after, const wire::Position& start,
   catch_up(history, translate);
 }
 
-bool Follower::claim_last() {
-  return ends_in_loss_ && stage_ == Stage::live && std::exchange(wants_last_, false);
-}
-
 void Follower::report(const Gap& gap) {
   ends_in_loss_ = true;
   subscription_->push(gap);
+}
+
+void Follower::miss(const Gap& gap) {
+  ends_in_loss_ = true;
+  subscription_->miss(gap);
 }
 
 // A subscriber may resume beyond the end of an epoch that has been closed.
@@ -201,11 +206,35 @@ void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistor
   catch_up(history, translate);
 }
 
-// --- The last message before it ---
+// --- The last message ---
 
-void Follower::await_last() { held_ = std::make_unique<Held>(); }
+void Follower::note_given(const Message& run, std::uint32_t count) {
+  ends_in_loss_ = false;
+  if (!latest_) return;
+  *latest_ = run.id;
+  latest_->sequence += count - 1;
+}
+
+// Whether it has been given this message, or a later one of the same publisher.
+bool Follower::has_had(const Message& message) const {
+  if (!latest_ || latest_->sequence == 0) return false;
+  MessageId id = message.id;
+  id.sequence = latest_->sequence;
+  return id == *latest_ && message.id.sequence <= latest_->sequence;
+}
+
+// A reader of a log finds there what it has missed.
+bool Follower::may_lack_last() const {
+  return latest_ && ends_in_loss_ && stage_ == Stage::live && !reader;
+}
+
+void Follower::await_last() {
+  ends_in_loss_ = false;
+  held_ = std::make_unique<Held>();
+}
 
 void Follower::lose(const Lost& loss) {
+  ends_in_loss_ = true;
   if (!held_ || loss.count != 0) return subscription_->push(loss);
   held_->loss = loss;
 }
@@ -246,8 +275,15 @@ void Follower::release(const std::optional<Message>& last, bool none) {
   const auto held = std::exchange(held_, nullptr);
   const bool among_them =
       last && std::ranges::find(held->messages, last->id, &Message::id) != held->messages.end();
-  if (last && !among_them) subscription_->push(*last);
-  if (none && held->messages.empty()) subscription_->push(NoLast{});
+  const bool has_lost_meanwhile = ends_in_loss_;
+  if (last && !among_them && !has_had(*last)) {
+    note_given(*last, 1);
+    subscription_->push(*last);
+  }
+  if (none && held->messages.empty() && !has_had_last_) subscription_->push(NoLast{});
+  has_had_last_ = true;
+  if (!held->messages.empty()) note_given(held->messages.back(), 1);
+  ends_in_loss_ = has_lost_meanwhile;
   for (std::size_t index = 0; index < held->messages.size(); ++index)
     subscription_->push(std::move(held->messages[index]), 1, 0, held->marks[index]);
   if (held->loss) subscription_->push(*held->loss);
@@ -271,10 +307,8 @@ bool Follower::is_over(const scribe::OrderHistory* history) const {
 
 // What it has not been told nobody will.
 void Follower::tell_rest() {
-  subscription_->miss(
-      {position_.epoch, position_.sequence + 1, 0,
-       stage_ == Stage::live ? LossCause::root_change : LossCause::slow_subscriber});
-  ends_in_loss_ = true;
+  miss({position_.epoch, position_.sequence + 1, 0,
+        stage_ == Stage::live ? LossCause::root_change : LossCause::slow_subscriber});
   position_ = {};
   enter(Stage::live);
 }

@@ -52,7 +52,8 @@ class Follower {
       : order(subscription->order()),
         tag(subscription->tag()),
         lag(policy),
-        subscription_(std::move(subscription)) {}
+        subscription_(std::move(subscription)),
+        latest_(subscription_->options().last ? std::make_unique<MessageId>() : nullptr) {}
 
   // Copies of the subscription's, so that a route need not touch it.
   detail::ArrivalOrder* order;
@@ -71,6 +72,7 @@ class Follower {
   // It has resumed in a best-effort group after this number, which this peer had not reached.
   std::uint64_t resumed_after = 0;
 
+  bool renews_last = false;  // a timer will call Memberships::renew_last()
   bool takes_marks = false;  // for its subscriber's cursor
   // Until then, publishers may still report that they had not known its pattern. Such a report
   // would not follow the subscriber to another peer.
@@ -94,13 +96,13 @@ class Follower {
 
   // Continues an ordered group after this position. Returns true if that needs Scribe::replay().
   // It must be the first call that the follower gets.
-  bool resume(const wire::Position& after, bool wants_last, const scribe::OrderHistory* history,
+  bool resume(const wire::Position& after, const scribe::OrderHistory* history,
               const Translate& translate);
   // The group has never issued `after`. Reports an unknown loss, and continues after `start`.
   void restart(const wire::Position& after, const wire::Position& start,
                const scribe::OrderHistory* history, const Translate& translate);
-  // Returns true, once, if the resumption ended with a loss that the last message is to follow.
-  bool claim_last();
+  // Whether it wants the group's last message, and may have lost that.
+  bool may_lack_last() const;
   void replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
                 const Translate& translate);
 
@@ -163,6 +165,9 @@ class Follower {
   void report(const Gap& gap);
   void report_unissued(const scribe::OrderItem& next);
   void report_abandoned(const scribe::OrderItem& next);
+  void miss(const Gap& gap);
+  void note_given(const Message& run, std::uint32_t count);
+  bool has_had(const Message& message) const;
   void hold(Message message, std::uint32_t count, const wire::CursorMark& mark);
   bool offer(const wire::Multicast& multicast, const Translate& translate);
   void release(const std::optional<Message>& last = {}, bool none = false);
@@ -171,9 +176,11 @@ class Follower {
   wire::Position position_;       // of an ordered group: up to here it was told everything
   wire::Position left_epoch_at_;  // its last position before the start of the present epoch
   Stage stage_ = Stage::live;
-  bool wants_last_ = false;     // if the resumption ends in a loss; see claim_last()
+  bool has_had_last_ = false;   // a search for the last message has ended
   bool ends_in_loss_ = false;   // no message has followed the latest report
   std::unique_ptr<Held> held_;  // while it waits
+  // With JoinOptions::last, the id of the latest message that it has been given.
+  std::unique_ptr<MessageId> latest_;
 };
 
 }  // namespace canopy::node

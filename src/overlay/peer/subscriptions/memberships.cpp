@@ -362,11 +362,10 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
   if (const wire::Position position{after.epoch, after.sequence}) {
     follower.subscription().set_position(after);
     const scribe::OrderHistory* history = scribe_.history(id);
-    if (follower.resume(position, wants_last, history, translation(group)))
-      scribe_.replay(id, position);
+    if (follower.resume(position, history, translation(group))) scribe_.replay(id, position);
     if (history && position.epoch == history->end().epoch && position > history->end())
       verify_position(id, group, follower, position);
-    if (follower.claim_last()) begin_last(id, follower);
+    renew_last(id, follower);
     return;
   }
   std::optional<std::uint64_t> missed = scribe::sent_since(after.sequence, scribe_.stream(id));
@@ -413,7 +412,7 @@ void Memberships::verify_position(const Id& id, const Group& group, const Follow
     // If the root's answer is of another epoch or has failed, this node's history decides.
     if (after <= (root.closed.epoch == after.epoch ? root.closed : history->end())) return;
     found->restart(after, start, history, translation(*current));
-    if (found->claim_last()) begin_last(id, *found);
+    renew_last(id, *found);
   };
   scribe_.look(group.name, judge);
 }
@@ -424,7 +423,7 @@ void Memberships::replayed(const scribe::OrderItem& item) {
   if (position == groups_.end()) return;
   for (Follower& follower : position->second.subscriptions) {
     follower.replayed(item, scribe_.history(id), translation(position->second));
-    if (follower.claim_last()) begin_last(id, follower);
+    renew_last(id, follower);
   }
   review_flow(id);
 }
@@ -473,6 +472,7 @@ void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscripti
     found->reader->on_drained();
   else
     found->catch_up(scribe_.history(id), translation(*group));
+  renew_last(id, *found);
   if (group->route) group->route->room_changed();
   review_resumers(id);
   review_flow(id);

@@ -225,6 +225,7 @@ class Memberships {
   void update_access_version(const Id& id, const Group& group) const;
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);
+  void renew_last(const Id& id, Follower& follower);
   void ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
                          const std::optional<wire::Multicast>& routed);
   void check_last(const Id& id, const std::weak_ptr<State>& subscription,

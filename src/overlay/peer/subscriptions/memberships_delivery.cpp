@@ -149,6 +149,7 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
   for (Follower& follower : position->second.subscriptions) {
     follower.gap(missed, history, translate);
     meter_losses(follower);
+    renew_last(id, follower);
   }
   const Gap gap = to_gap(missed);
   tell_observers_of_loss(id, position->second, gap.last == 0 ? 0 : gap.last - gap.first + 1,
@@ -161,8 +162,10 @@ void Memberships::doubted(const Id& id, std::uint64_t count, LossCause cause) {
   for (Follower& follower : group->subscriptions) {
     if (follower.reader) follower.reader->on_lost();
     if (count == 0 && follower.has_resumed &&
-        host_.now() < follower.owed_since + scribe_.config().retention)
+        host_.now() < follower.owed_since + scribe_.config().retention) {
       follower.lose({0, true, cause});
+      renew_last(id, follower);
+    }
   }
 }
 
@@ -181,6 +184,7 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
     const std::uint64_t size = size_of_loss(id, follower, count);
     follower.lose({size, true, cause});
     meter_losses(follower, size);
+    renew_last(id, follower);
   }
   tell_observers_of_loss(id, position->second, count, cause);
 }

@@ -8,6 +8,7 @@
 namespace canopy::node {
 namespace {
 
+constexpr Duration renewal_pause = std::chrono::milliseconds(250);
 constexpr Duration catalog_pause_min = std::chrono::milliseconds(500);
 constexpr Duration catalog_pause_max = std::chrono::seconds(30);
 
@@ -57,6 +58,21 @@ void Memberships::begin_last(const Id& id, Follower& follower) {
     ask_tree_for_last(id, weak, routed ? std::optional(routed->message) : std::nullopt);
   };
   interest_.last(groups_.at(id).name, /*from_routes=*/true, found);
+}
+
+// Looks for the last message again if a loss may have included it. That waits while the subscriber
+// may still get older messages, which must not follow the last one.
+void Memberships::renew_last(const Id& id, Follower& follower) {
+  if (!follower.may_lack_last() || follower.renews_last) return;
+  if (!follower.awaits_last() && !follower.is_catching_up() && !scribe_.has_unreported_loss(id))
+    return begin_last(id, follower);
+  follower.renews_last = true;
+  host_.after(renewal_pause, [this, id, weak = std::weak_ptr(follower.handle())] {
+    Follower* waiting = find(id, weak.lock()).second;
+    if (!waiting) return;
+    waiting->renews_last = false;
+    renew_last(id, *waiting);
+  });
 }
 
 // `routed` is the answer of a route that may lack a later message.

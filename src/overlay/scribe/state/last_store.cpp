@@ -162,6 +162,11 @@ wire::Position LastStore::newest(const Id& group) const {
   return found ? (*found)->newest : wire::Position{};
 }
 
+MonoTime LastStore::passed_at(const Id& group) const {
+  const auto* found = state_ ? state_->by_group.find(group) : nullptr;
+  return found && (*found)->message.found ? (*found)->came : never;
+}
+
 void LastStore::prefetch_slot(const Id& group) const {
   if (state_) state_->by_group.prefetch_slot(group);
 }

@@ -55,6 +55,8 @@ class LastStore {
   std::optional<wire::LastReply> find(const Id& group) const;
   // The stamp of the latest one that is known of.
   wire::Position newest(const Id& group) const;
+  // When the one that is here came, or `never`.
+  MonoTime passed_at(const Id& group) const;
 
   // As in IdIndex.
   void prefetch_slot(const Id& group) const;
