@@ -97,8 +97,8 @@ struct PublishResult {
   // The message went straight to the group's members. With PublishOptions::sender, `root` is then
   // this node.
   bool bypassed_root = false;
-  // With `no_subscribers`: peers are out of reach, so they may have subscribers. The message is
-  // kept for those as long as docs/reference/failures.md says.
+  // Instead of `no_subscribers`: nobody has the message yet, but subscribers may be out of reach.
+  // It is kept for those as long as docs/reference/failures.md says.
   bool out_of_reach = false;
 };
 

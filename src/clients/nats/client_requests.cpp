@@ -5,6 +5,7 @@
 
 #include "base/error_cause.hpp"
 #include "clients/nats/expectations.hpp"
+#include "overlay/peer/common/batch_outcome.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -55,13 +56,13 @@ void ClientRequests::answer_request(Request& request, error_code error,
     answer(reply, {{}, Payload(json::serialize(json::object{{"error", failure}}))});
   } else if (error == errc::denied) {
     client_.deny("Publish", subject);
-  } else if (error == errc::no_such_group || (!error && result.no_subscribers)) {
+  } else if (error == errc::no_such_group || (!error && node::has_reached_nobody(result))) {
     ++context_.counts.no_responders;
     if (client_.options.no_responders)
       client_.subscribers.answer(reply, {.header_block = no_responders_block});
   }
   const bool reached_group =
-      !error && !result.no_subscribers && !result.without_group && !result.bypassed_root;
+      !error && !node::has_reached_nobody(result) && !result.without_group && !result.bypassed_root;
   if (reached_group && !result.duplicate && request.content)
     offer_to_native_responders(request, result.persisted);
 }

@@ -36,7 +36,7 @@ struct PublishBatcher::Flight {
     if (outcome.error == errc::no_such_group
             ? has_requests ||
                   (error_cause(outcome.error) == ErrorCause::deleted && !first.no_subscribers)
-            : outcome.error || (has_requests && (first.no_subscribers ||
+            : outcome.error || (has_requests && (node::has_reached_nobody(first) ||
                                                  !(first.without_group || first.bypassed_root) ||
                                                  first.persisted))) {
       has_reported = true;

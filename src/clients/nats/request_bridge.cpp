@@ -8,6 +8,7 @@
 #include "clients/nats/envelope.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
+#include "overlay/peer/common/batch_outcome.hpp"
 
 namespace canopy::clients::nats {
 namespace {
@@ -92,7 +93,7 @@ void RequestBridge::publish(const GroupName& subject, const std::string& reply) 
   hub_.node.async_publish(subject, std::exchange(request.payload, {}),
                           {.headers = std::exchange(request.headers, {})},
                           [this, reply](error_code error, const PublishResult& result) {
-                            if (error || result.no_subscribers) open_.erase(reply);
+                            if (error || node::has_reached_nobody(result)) open_.erase(reply);
                           });
 }
 

@@ -90,7 +90,7 @@ void MessageSeries::settle(const Flight& flight, std::uint64_t number,
                            node::BatchOutcome& outcome) {
   const bool breaks_chain = outcome.error.failed();
   // A created group accepts messages again once it has forgotten its last worker.
-  if (!outcome.error && outcome.first.no_subscribers && terms_.subscriber_wait)
+  if (!outcome.error && node::has_reached_nobody(outcome.first) && terms_.subscriber_wait)
     outcome.error = no_member_;
   if (!outcome.error) {
     no_member_ = {};

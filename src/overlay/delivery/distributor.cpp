@@ -412,7 +412,7 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Subset& sub
   terms.is_listed = true;
   terms.in_routes = subset.in_routes;
   for (auto next = items.begin(); next != items.end();) {
-    Subset sent{.items = {}, .tree = tree.name};
+    Subset sent{.items = {}, .tree = tree.name, .awaits_subscriber = subset.targets->is_deserted()};
     sent.items.reserve(static_cast<std::size_t>(items.end() - next));
     wire::BatchWriter writer;
     for (; next != items.end(); ++next) {
@@ -458,6 +458,7 @@ void Distributor::completed(channel::PendingBatch& pending, const Subset& subset
   const bool says_something = error != errc::no_such_group || is_deleted;
   const auto place = static_cast<std::uint32_t>(pending.outcomes.size());
   pending.outcomes.push_back(outcome);
+  if (subset.awaits_subscriber) pending.outcomes.back().members_missing = true;
   if (!pending.tallies.empty() && error == errc{} && !outcome.reach.complete) {
     for (const PeerRef peer : outcome.reach.unreachable) scribe::miss(pending.missed, peer);
     scribe::miss_unnamed(pending.missed, outcome.reach.more);

@@ -63,8 +63,10 @@ class Distributor {
     bool in_routes = false;  // The routes get copies too, so their subscribers ignore this one.
     const interest::Targets* targets = nullptr;  // This is valid only until the subset is sent.
     std::optional<std::uint64_t> diverted_from = {};  // This is for RouteChoice::completed().
+    bool awaits_subscriber = false;  // The pattern's subscribers are away, and may resume.
   };
-  // Consecutive messages with one name, and where their entries in `direct_` and `taken_` end.
+  // Consecutive messages with one name, or with the same routes and nothing else. It says where
+  // their entries in `direct_` and `taken_` end.
   struct NameRun {
     std::uint32_t end = 0;
     std::size_t direct_end = 0;

@@ -3,6 +3,7 @@
 // owns the Targets, and its rules for threads apply to all three.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <string>
@@ -169,6 +170,8 @@ class Targets {
   bool skips_groups() const noexcept { return covering_ != 0; }
   // Whether any entry is provisional, active or away.
   bool active() const noexcept { return used_ != 0; }
+  // Whether all of its subscribers are away.
+  bool is_deserted() const noexcept { return std::ranges::all_of(subscribers, &Entry::is_away); }
 
  private:
   friend class Index;

@@ -191,8 +191,10 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
   result.stored_in = outcome.stored_in;
   result.without_group = outcome.without_group;
   result.bypassed_root = outcome.bypassed_root;
-  result.no_subscribers = outcome.no_members && ack != Ack::none;
-  result.out_of_reach = result.no_subscribers && is_kept_for_missing_peers(outcome);
+  if (outcome.no_members && ack != Ack::none) {
+    result.out_of_reach = is_kept_for_missing_peers(outcome);
+    result.no_subscribers = !result.out_of_reach;
+  }
   result.epoch = outcome.epoch;
   result.position = outcome.sequence;
   result.retry_after = std::chrono::duration_cast<std::chrono::milliseconds>(outcome.retry_after);

@@ -40,6 +40,7 @@ struct SentRecord {
   unsigned completions = 0;
   bool may_repeat = false;  // its client has lost the daemon that had it, and has said so
   boost::system::error_code error = {};
+  bool says_no_subscribers = false;
   std::uint64_t stored_at = 0;              // its position in a log
   std::vector<NodeIndex> answered_by = {};  // the root, the member that took it, or the responders
 

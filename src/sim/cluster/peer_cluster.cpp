@@ -402,6 +402,7 @@ OutgoingBatch PeerCluster::record_batch(const SenderNode& node,
   const auto done = [this, first, node](const node::BatchOutcome& outcome) {
     for (std::uint32_t index = 0; index < outcome.count; ++index) {
       SentRecord& sent = complete(first + outcome.offset + index, node(), outcome.error);
+      sent.says_no_subscribers = outcome.first.no_subscribers;
       if (outcome.first.persisted) sent.stored_at = outcome.first.position + index;
       if (outcome.first.root) sent.answered_by = {node_named(*outcome.first.root)};
     }

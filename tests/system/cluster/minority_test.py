@@ -154,7 +154,8 @@ class Cuts(ClusterCase):
             self.assertEqual(result.returncode, 0, result)
             self.assertIn("kept for any that are out of reach", result.stderr)
             receipt = peer.query("publish", group, "second")
-            self.assertTrue(receipt["no_subscribers"] and receipt["out_of_reach"])
+            self.assertTrue(receipt["out_of_reach"])
+            self.assertNotIn("no_subscribers", receipt)
         self.split()
         for subscriber in subscribers.values():
             subscriber.wait_for_log("(?s)first.*second")

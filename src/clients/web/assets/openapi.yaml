@@ -891,7 +891,7 @@ components:
         no_subscribers: {type: boolean, description: The group exists but had no subscribers.}
         out_of_reach:
           type: boolean
-          description: With `no_subscribers`, the message is kept for peers that are missing.
+          description: Nobody has the message yet, and it is kept for peers that are missing.
     Replies:
       type: object
       properties:

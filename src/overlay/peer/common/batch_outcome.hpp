@@ -10,6 +10,11 @@
 
 namespace canopy::node {
 
+// Whether no subscriber has got the message yet, although it has been accepted.
+inline bool has_reached_nobody(const PublishResult& result) noexcept {
+  return result.no_subscribers || result.out_of_reach;
+}
+
 // The outcome of `count` messages of a batch from index `offset`. `first` describes the first of
 // them; the others have consecutive ids and positions.
 struct BatchOutcome {

@@ -76,7 +76,7 @@ void PublishReport::published(const PublishResult& first, std::uint32_t count) {
     print_each(first, count);
   else if (!command_.lines)
     print_line(text_of(first));
-  if (!first.no_subscribers || command_.allow_empty || json_) return;
+  if ((!first.no_subscribers && !first.out_of_reach) || command_.allow_empty || json_) return;
   std::uint64_t& total = first.out_of_reach ? out_of_reach_ : without_subscribers_;
   if (total == 0 && (!command_.lines || ::isatty(STDERR_FILENO) != 0))
     complain(absence_text(first));
