@@ -106,7 +106,7 @@ void Memberships::resume_in(const Id& id, Follower& follower) {
   const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
   Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
                           !is_matched};
-  if (scribe_.history(id) && !scribe::is_filter_group(group.name))
+  if (scribe_.history(id))
     terms.order = is_matched ? Resumption::Order::of_group : Resumption::Order::since_creation;
   // A pattern's cursor leaves out the group's messages that have come through the pattern's tree.
   if (is_matched)

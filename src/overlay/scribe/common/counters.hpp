@@ -134,7 +134,7 @@ namespace canopy::scribe {
   COUNTER(order_refilled, {"tree.order_refilled", "Gaps filled by retransmission."})               \
   COUNTER(order_gaps,                                                                              \
           {"tree.order_gaps", "Gaps that could not be filled.",                                    \
-           warns("loss", "ordered groups or patterns had gaps that no peer could fill",            \
+           warns("loss", "ordered groups had gaps that no peer could fill",                        \
                  "Look for failed peers in the log. Raise --limit-history, or use a durable "      \
                  "group.")})                                                                       \
   COUNTER(order_gaps_open, {"tree.order_gaps_open", "Gaps of unknown size."})                      \

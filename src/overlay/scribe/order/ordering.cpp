@@ -271,11 +271,7 @@ void Ordering::advance(Group& group, const std::vector<OrderStream::Step>& steps
 
 void Ordering::miss(const Id& id, const Missed& missed, bool member) {
   if (missed.last == 0) rare<"ordering: a gap without a known end">();
-  Group* group = table_.find(id);
-  const std::uint64_t count = missed.last == 0 ? 0 : missed.last - missed.first + 1;
-  if (group && group->recovers() &&
-      (!member || recovery_->receiver().doubt(*group, id, count, cause_of(missed))))
-    return;
+  const Group* group = table_.find(id);
   if (!group || !is_housekeeping(*group->name())) {
     ++core_.counters.order_gaps;
     if (missed.last != 0)
@@ -317,8 +313,6 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
     rare<"ordering: a message has been overtaken by a later one">();
     ++core_.counters.order_overtaken;
     order.stream.withhold(position, Withheld::overtaken);
-    if (Group& group = *table_.find(id); member && group.recovers() && multicast->chain)
-      return recovery_->receiver().offer_overtaken(group, *multicast);
     return miss(id, {position.epoch, first_position(step.item).sequence, position.sequence},
                 member);
   }

@@ -204,8 +204,7 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
 // Remembers the root that has accepted the publish, for recovery and for later publishes.
 void Publisher::note_root(const PendingPublish& pending, const wire::PublishAck& ack) {
   const Id& group = pending.message.group;
-  if (!ack.ordered || is_filter_group(pending.message.name))
-    recovery_->source().sent_through(group, ack.root);
+  if (!ack.ordered) recovery_->source().sent_through(group, ack.root);
   if (!ack.root || ack.root == core_.self) return;
   roots_known_.set(group, ack.root, core_.now(), ack.ordered, ack.window);
   if (CachedRoot* cached = roots_known_.use(group)) cached->has_members = !ack.no_members;

@@ -276,14 +276,6 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
   }
 }
 
-void Receiver::offer_overtaken(Group& group, const wire::Multicast& message) {
-  const Inbox::Stream* stream = inbox_of(group).find(stream_of(message));
-  // Only a stream that has been followed without a break can tell whether this is a repeat.
-  if (stream != nullptr && !stream->loose && message.chain.index > stream->start)
-    return offer(group, message);
-  context_.host.report_loss(group, message.group, message.count, LossCause::peer_failure);
-}
-
 // The message may stand anywhere in its publisher's stream, so that stream can no longer show
 // holes.
 void Receiver::offer_unchained(Group& group, wire::Multicast&& message) {
@@ -425,10 +417,9 @@ bool Receiver::doubt(Group& group, const Id& id, std::uint64_t count, LossCause 
   if (!applies_to(group)) return false;
   // Congestion is reported at once, unless the count may include messages that have been or will be
   // fetched or reported.
-  if (cause == LossCause::congestion && !follows_outage(id)) {
-    if (group.order) loosen(group, id);
-    if (inbox_of(group).accounted == 0 && !group.recovery.inbox->has_holes()) return false;
-  }
+  if (cause == LossCause::congestion && !follows_outage(id) && inbox_of(group).accounted == 0 &&
+      !group.recovery.inbox->has_holes())
+    return false;
   Incident& incident = incident_of(id);
   if (!group.recovery.has_doubt) {
     group.recovery.has_doubt = true;

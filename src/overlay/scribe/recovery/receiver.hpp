@@ -35,8 +35,6 @@ class Receiver {
   void offer(Group& group, const wire::Multicast& message) {
     offer(group, wire::Multicast(message));
   }
-  // Takes a message that a pattern's tree has brought behind a later one, perhaps a second time.
-  void offer_overtaken(Group& group, const wire::Multicast& message);
   // Takes back the loss of a message whose number has been counted as missing, if the member has
   // not been told of that yet. If this returns true, the caller must offer the message.
   static bool reclaim(Group& group, const wire::Multicast& message);

@@ -82,8 +82,7 @@ void Roots::report_lost(const wire::GroupState& state, std::string what) {
 // The members of each root have missed the messages that the other has ordered, and get a gap.
 void Roots::report_other_order(const wire::GroupState& theirs) {
   const wire::Position own = ordering_.last_position(theirs.group);
-  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch || is_filter_group(theirs.name))
-    return;
+  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
   report_lost(
       theirs,
       "one side's message order. Subscribers may have missed messages published on the other side");

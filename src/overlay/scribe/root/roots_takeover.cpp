@@ -295,8 +295,6 @@ void Roots::serve_what_was_found(const Id& id, const Search& search) {
 // --- 5. This node serves ---
 
 void Roots::found(wire::GroupState state) {
-  // A pattern keeps each publisher's order also while its tree changes shape.
-  if (is_filter_group(state.name)) state.mode = wire::GroupMode::ordered;
   state.epoch = std::max<std::uint64_t>(state.epoch, 1);
   state.version = 1;
   if (!tree_.enter(state.group, state.name)) return;

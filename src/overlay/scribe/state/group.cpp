@@ -15,11 +15,6 @@ bool contains(const wire::Peers& path, PeerRef peer) noexcept {
 
 }  // namespace
 
-Group::Use Group::use_of(const wire::GroupName& name) noexcept {
-  if (!is_recoverable(name)) return Use::housekeeping;
-  return is_filter_group(name) ? Use::filter : Use::application;
-}
-
 void Group::announce_loan(const wire::LoanRef& loan) noexcept {
   loan_ = loan;
   loan_stage_ = loan ? LoanStage::announced : LoanStage::none;

@@ -91,7 +91,7 @@ class Group {
  public:
   using Name = std::shared_ptr<const wire::GroupName>;
 
-  explicit Group(Name name) : name_(std::move(name)), use_(use_of(*name_)) {}
+  explicit Group(Name name) : name_(std::move(name)), has_ledger_(is_recoverable(*name_)) {}
 
   const Name& name() const noexcept { return name_; }
   // Up to where this node has everything; none where the group is not ordered.
@@ -131,10 +131,9 @@ class Group {
 
   // Recovery (recovery/README.md). Ordered groups and logs have histories of their own. But a
   // pattern reads no log, and keeps no position to resume from, so every group needs a ledger.
-  bool has_ledger() const noexcept { return use_ != Use::housekeeping; }
+  bool has_ledger() const noexcept { return has_ledger_; }
   bool recovers() const noexcept {
-    return has_ledger() && (!orders.durable || local.feeds_pattern) &&
-           (!order || use_ == Use::filter);
+    return has_ledger() && (!orders.durable || local.feeds_pattern) && !order;
   }
   MemberRecovery recovery;
   // Including the roots that have handed over to this one, and a time in which there was none.
@@ -242,14 +241,6 @@ class Group {
   bool has_seen(const wire::MessageId& id) const { return seen_ && seen_->contains(id); }
 
  private:
-  // It follows from the name, and is kept because each message needs it.
-  enum class Use : std::uint8_t {
-    housekeeping,  // Its users repair a loss themselves.
-    application,
-    filter,  // The tree of a pattern.
-  };
-
-  static Use use_of(const wire::GroupName& name) noexcept;
   void become(Standing standing) noexcept;
 
   Name name_;
@@ -267,7 +258,7 @@ class Group {
   Way way_ = Way::usual;
   bool former_parent_told_ = true;
   bool been_in_tree_ = false;
-  Use use_;
+  bool has_ledger_;  // It follows from the name, and is kept because each message needs it.
   LoanStage loan_stage_ = LoanStage::none;
   Standing standing_ = Standing::joining;
 };

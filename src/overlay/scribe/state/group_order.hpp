@@ -34,7 +34,8 @@ enum class EpochScope : std::uint8_t {
   withdrawn,    // its messages are published again in the ring's order
 };
 
-// The daemons' own groups and the trees of patterns recover from outages by other means.
+// Whether applications can use the name. The daemons' own groups recover from outages by other
+// means.
 inline bool is_user_group(const wire::GroupName& name) noexcept {
   return !name.creator.starts_with("$canopy-");
 }

@@ -596,37 +596,6 @@ TEST_P(OrderingTest, WhatComesAgainAfterALongTimeGetsNoOtherPlace) {
   for (const PeerRef member : living_members()) EXPECT_EQ(net[member].count("last"), 1u);
 }
 
-TEST_P(OrderingTest, APatternsMemberPutsAnOvertakenMessageBackInItsPlace) {
-  const wire::GroupName pattern = filter_group({"prices.*", "ann"});
-  net.build(3);
-  const PeerRef top = net.closest_live(group_id(pattern, Id::bits));
-  for (const Box* box : net.live())
-    if (box->ref != top) refs.push_back(box->ref);
-  Box& member = net[refs[1]];
-  ASSERT_FALSE(net.join(member.ref, pattern));
-  net.publish(refs[0], pattern, "a");
-  net.run_for(1s);
-  std::vector<wire::Multicast> held;
-  net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    const auto* multicast = get_if<wire::Multicast>(&message);
-    if (multicast && to == member.ref) held.push_back(*multicast);
-    return to == member.ref;
-  };
-  for (const char* text : {"b", "c"}) net.publish(refs[0], pattern, text);
-  net.lost = nullptr;
-  ASSERT_EQ(held.size(), 2U);
-  std::swap(held[0].sequence, held[1].sequence);
-  member.peer->receive(top, held[1]);
-  member.peer->receive(top, held[0]);
-  net.run_for(10s);
-  std::string texts;
-  for (const Delivered& message : member.delivered) texts += message.text;
-  EXPECT_EQ(texts, "abc");
-  EXPECT_EQ(member.scribe().counters().order_overtaken, 1U);
-  EXPECT_TRUE(member.gaps.empty());
-  EXPECT_TRUE(member.loss_causes.empty());
-}
-
 // A root that has taken over cannot know; but members do.
 TEST_P(OrderingTest, WhatComesBehindALaterOneIsToldAsAGap) {
   grow(30);
