@@ -34,6 +34,71 @@ TEST_F(Routes, NeighboursDoNotWaitForADistantRoot) {
   EXPECT_TRUE(view(2, "a.x").member);
 }
 
+TEST_F(Routes, APatternsOnlyPublisherPassesByASlowRoot) {
+  start(3);
+  const NodeIndex root =
+      add_root(scribe::group_id(scribe::filter_group(PeerCluster::full_name("a.*")), Id::bits));
+  limit_links(12'500'000);
+  cluster->simulation().links().set_rates(root, {250'000, 250'000});
+  const auto& subscriber = join(2, "a.*");
+  publish_for(5s, 1, "a.x", 10, {.bytes = 5000});
+  const MonoTime since = cluster->now();
+  for (int step = 0; step < 400; ++step, cluster->run_for(25ms))
+    cluster->send(1, std::vector<std::string>(10, "a.x"), {.bytes = 5000});
+  cluster->run_for(1s);
+  expect_all_in_order(subscriber);
+  EXPECT_LT(longest_delay(subscriber, since), 100ms);
+}
+
+TEST_F(Routes, RunsKeepTheirOrderAmongSingleMessages) {
+  config.encode = true;
+  start(4);
+  const std::vector subscribers{
+      &join_routed(2, "a.*"), &join_routed(3, "a.*"),
+      &join_routed(
+          3, "*.*",
+          {.queue_messages_max = 50, .flow = FlowPolicy::wait, .batch = 20, .pause = 1ms})};
+  cluster->run_for(1s);
+  cluster->degrade_links({.loss = 0.05, .duplication = 0.05}, 4s);
+  Random random(1);
+  for (int batch = 0; batch < 200; ++batch, cluster->run_for(20ms)) {
+    const bool is_large = random.chance(0.2);
+    std::vector<std::string> names(1 + random.below(is_large ? 4 : 40), "a.x");
+    if (random.chance(0.5))
+      for (std::string& name : names) name = random.chance(0.8) ? "a.x" : "a.y";
+    cluster->send(1, names, {.bytes = is_large ? 5000U : 0U});
+  }
+  cluster->run_for(10s);
+  for (const VirtualSubscriber* subscriber : subscribers) expect_all_in_order(*subscriber);
+  EXPECT_TRUE(all_acknowledged());
+}
+
+TEST_F(Routes, TheLossOfARunCountsEachOfItsMessages) {
+  start(3);
+  const auto& subscriber = join_routed(2, "a");
+  join_routed(0, "a");
+  cluster->run_for(5s);
+  cluster->cut({2}, 60s);
+  publish_for(55s, 1, "a", 20);
+  cluster->run_for(20s);
+  std::uint64_t counted = 0;
+  for (const LossRecord& loss : subscriber.record().losses) counted += loss.count;
+  // The messages that were in flight may have arrived, so they are not counted.
+  EXPECT_GT(counted, sent().size() / 10);
+  EXPECT_LE(counted + numbers(subscriber).size(), sent().size());
+  EXPECT_EQ(counted % 20, 0U);
+}
+
+TEST_F(Routes, TheLastMessageOfARunIsKept) {
+  start(4);
+  join_routed(2, "a");
+  cluster->run_for(20s);
+  publish_for(100ms, 1, "a", 30);
+  const VirtualSubscriber& late = join(3, "a", {.last = true});
+  cluster->run_for(2s);
+  EXPECT_EQ(numbers(late), std::vector<std::size_t>{29});
+}
+
 TEST_F(Routes, WorkForOneMemberDoesNotWaitForTheRoot) {
   start(4);
   for (const double distance : {0, 1000}) {
