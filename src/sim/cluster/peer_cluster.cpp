@@ -271,7 +271,9 @@ bool PeerCluster::serves(NodeIndex node) const {
 }
 
 bool PeerCluster::is_ready(NodeIndex node) const {
-  return serves(node) && processes_[node]->peer().scribe().has_caught_up();
+  if (!serves(node)) return false;
+  peer::Peer& peer = processes_[node]->peer();
+  return peer.scribe().has_caught_up() && !peer.name_sync().is_catching_up();
 }
 
 peer::Peer& PeerCluster::peer(NodeIndex node) { return processes_[node]->peer(); }
