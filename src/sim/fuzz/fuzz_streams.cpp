@@ -9,16 +9,17 @@
 #include "overlay/scribe/common/group_name.hpp"
 #include "sim/check/stream_checker.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
+#include "sim/fuzz/fuzz_choices.hpp"
 
 namespace canopy::sim {
 namespace {
 
 using namespace std::chrono_literals;
 
-class StreamsRun {
+class StreamsRun : FuzzChoices {
  public:
   StreamsRun(const FuzzOptions& options, FuzzOutcome& outcome)
-      : outcome_(outcome), random_(options.seed * 7 + 5), cluster_(make_config(options)) {
+      : FuzzChoices(options.seed * 7 + 5), outcome_(outcome), cluster_(make_config(options)) {
     if (options.trace) cluster_.simulation().trace().write_to(*options.trace);
   }
 
@@ -52,13 +53,6 @@ class StreamsRun {
   static constexpr const char* pattern = "s.*";
   static constexpr std::array texts{joined_name, created_name, pattern};
 
-  template <class Choices>
-  typename Choices::value_type pick(const Choices& choices) {
-    return choices.at(random_.below(choices.size()));
-  }
-  Duration up_to(Duration span) {
-    return Duration(1 + random_.below(static_cast<std::uint64_t>(span.count())));
-  }
   NodeIndex any_node() { return static_cast<NodeIndex>(random_.below(cluster_.size())); }
 
   SimulationConfig make_config(const FuzzOptions& options) {
@@ -189,7 +183,6 @@ class StreamsRun {
   }
 
   FuzzOutcome& outcome_;
-  Random random_;
   const NodeIndex peers_ = pick(std::array<NodeIndex, 8>{2, 2, 9, 9, 9, 9, 9, 40});
   // They are the first nodes.
   const NodeIndex publishers_ = 1 + static_cast<NodeIndex>(random_.below(std::min(peers_ - 1, 4U)));

@@ -11,6 +11,7 @@
 #include "overlay/delivery/parts.hpp"
 #include "sim/check/stream_checker.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
+#include "sim/fuzz/fuzz_choices.hpp"
 #include "sim/fuzz/fuzz_clients.hpp"
 
 namespace canopy::sim {
@@ -19,12 +20,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class WholeRun {
+class WholeRun : FuzzChoices {
  public:
   WholeRun(const FuzzOptions& options, FuzzOutcome& outcome)
-      : outcome_(outcome),
+      : FuzzChoices(options.seed * 3 + 1),
+        outcome_(outcome),
         is_strict_(options.strict),
-        random_(options.seed * 3 + 1),
         route_random_(options.seed * 3 + 2),
         load_random_(~options.seed),
         cluster_(make_config(options)),
@@ -78,13 +79,6 @@ class WholeRun {
   static constexpr std::uint64_t link_rate = 12'500'000;
   static constexpr std::chrono::seconds request_time{12};
 
-  template <class Choices>
-  typename Choices::value_type pick(const Choices& choices) {
-    return choices.at(random_.below(choices.size()));
-  }
-  Duration up_to(Duration span) {
-    return Duration(1 + random_.below(static_cast<std::uint64_t>(span.count())));
-  }
   NodeIndex any_node() { return static_cast<NodeIndex>(random_.below(cluster_.size())); }
 
   SimulationConfig make_config(const FuzzOptions& options) {
@@ -368,7 +362,6 @@ class WholeRun {
 
   FuzzOutcome& outcome_;
   const bool is_strict_;
-  Random random_;
   Random route_random_;
   Random load_random_;
   // About 60 in all, so that the table's tree is deep.
