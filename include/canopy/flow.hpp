@@ -65,4 +65,14 @@ struct StreamPosition {
   friend bool operator==(const StreamPosition&, const StreamPosition&) = default;
 };
 
+// Where a later subscription can continue. A best-effort group has no single order, so its position
+// alone is not enough: `cursor` says how far the subscription has got in each publisher's messages.
+struct ResumePosition : StreamPosition {
+  ResumePosition() = default;
+  ResumePosition(const StreamPosition& position) : StreamPosition(position) {}
+  ResumePosition(std::uint64_t in_epoch, std::uint64_t last) : StreamPosition{in_epoch, last} {}
+
+  std::string cursor;  // These bytes are opaque, and can be stored.
+};
+
 }  // namespace canopy

@@ -68,9 +68,10 @@ struct JoinOptions {
   // FlowPolicy::drop, publishers wait for it.
   std::optional<FlowPolicy> flow = {};
   std::string name = {};  // identifies a slow subscriber in logs and in Node::async_tree
-  // Continues after an earlier Subscription::position(). An ordered group replays what its peers
-  // retain. The rest is reported as Gap or Lost, and `last` applies only if no replay follows that.
-  std::optional<StreamPosition> resume_after = {};
+  // Continues after an earlier Subscription::position(). The group replays what its peers retain.
+  // The rest is reported as Gap or Lost, and `last` applies only if no replay follows that. Without
+  // its cursor, a position in a best-effort group gives only a Lost without a count.
+  std::optional<ResumePosition> resume_after = {};
   // The name is a pattern (pattern.hpp). The subscription receives from every matching group that
   // this node or `token` may join, including groups that appear later, and Message::group names the
   // source. It takes no anycasts, and reports all losses as Lost. The join fails with bad_name if
@@ -169,7 +170,7 @@ class Subscription {
   std::uint64_t lost() const noexcept;
 
   // The position after the last event received, for JoinOptions::resume_after. Thread-safe.
-  StreamPosition position() const;
+  ResumePosition position() const;
 
   explicit operator bool() const noexcept { return state_ != nullptr; }
 

@@ -2,6 +2,7 @@
 
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::client {
@@ -38,7 +39,7 @@ control::Join join_for(const GroupName& group, const JoinOptions& options) {
   join.set_until_end(options.until_end);
   join.set_identity(options.identity);
   join.set_at_most_once(options.at_most_once);
-  join.set_cursor(options.cursor.value_or(""));
+  join.set_cursor(std::string(detail::cursor_in(options)));
   if (options.flow) join.set_flow(static_cast<std::uint32_t>(*options.flow));
   if (options.from) {
     join.set_from_kind(static_cast<std::uint32_t>(options.from->kind));

@@ -139,6 +139,7 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
       FeedQueue::Hooks{posting(&RemoteSubscription::on_progress),
                        posting(&RemoteSubscription::drain), abandoned});
   queue_->first_mark = mark();
+  queue_->keep_cursor();
   queue_->set_mode(mode_of(answer.joined().mode()));
   queue_->set_has_subjects(answer.joined().named() && !options_.pattern);
   if (terms_.jobs) queue_->set_confirmation(FeedQueue::Confirmation::in_order);
@@ -211,8 +212,7 @@ void RemoteSubscription::on_messages(const control::AnswerEnvelope& answer) {
   else if ((run.anycast || work_.shares) && work_.state == Work::asked)
     set_aside_.push_back({std::move(run), count});
   else
-    queue_->push(std::move(run), count,
-                 header.position().epoch() == 0 ? header.position().sequence() : 0, mark());
+    queue_->push(std::move(run), count, mark());
 }
 
 void RemoteSubscription::on_notice(const control::Answer& answer) {

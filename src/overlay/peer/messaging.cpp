@@ -52,7 +52,7 @@ void Messaging::join(const GroupName& group, JoinOptions options,
   const auto kind = peer::classify_join(name, options);
   if (!kind) return done->fail(kind.error());
   options.positions |= options.requests != 0 || options.last ||
-                       options.resume_after.value_or(StreamPosition{}) != StreamPosition{};
+                       (options.resume_after && *options.resume_after != StreamPosition{});
   // Patterns take no anycasts. The room of a direct subscription is measured as for anycasts.
   if (options.pattern) options.accept_anycast = false;
   if (options.until) options.accept_anycast = false;  // they have no position

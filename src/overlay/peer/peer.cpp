@@ -279,11 +279,6 @@ void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
   interest_.on_lost(group, cause);
 }
 
-void Peer::doubted(const Id& group, std::uint64_t count, LossCause cause) {
-  memberships_.doubted(group, count, cause);
-  interest_.on_doubted(group, cause);
-}
-
 void Peer::gateway_data(PeerRef from, const wire::GatewayData& data) {
   if (data.durable) {
     durable_.transport.receive(from, data.body);

@@ -96,7 +96,6 @@ class Peer final : private scribe::Events {
   bool allows_loans() override { return interest_.index().uses_routes(); }
   scribe::LoanCarrier* carrier() override { return &interest_.carrier(); }
   bool expects_loans() override { return true; }
-  void doubted(const Id& group, std::uint64_t count, LossCause cause) override;
   void request_end_of_turn() override;
   PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
   bool stores(const Id& group, const wire::GroupName& name) override {

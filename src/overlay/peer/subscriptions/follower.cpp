@@ -38,20 +38,10 @@ bool Follower::is_catching_up() const {
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
                          const scribe::OrderHistory* history, const Translate& translate,
                          const wire::CursorMark& mark) {
-  const std::uint64_t number = multicast.sequence | scribe::accounted_bit;
-  if (multicast.epoch == 0 && !multicast.chain.delayed &&
-      number - multicast.count < resumed_after && scribe::same_reign(number, resumed_after)) {
-    if (number <= resumed_after) return;
-    const auto rest = static_cast<std::uint32_t>(number - resumed_after);
-    Message run = message;
-    take_from_run(run, multicast.count, multicast.count - rest, nullptr);
-    note_given(run, rest);
-    return subscription_->push(std::move(run), rest, multicast.sequence, own(mark));
-  }
   if (multicast.epoch == 0) {
     if (held_) return hold(message, multicast.count, own(mark));
     note_given(message, multicast.count);
-    return subscription_->push(message, multicast.count, multicast.sequence, own(mark));
+    return subscription_->push(message, multicast.count, own(mark));
   }
   const wire::Position position{multicast.epoch, multicast.sequence};
   const wire::Position before{multicast.epoch, multicast.sequence - multicast.count};
@@ -285,7 +275,7 @@ void Follower::release(const std::optional<Message>& last, bool none) {
   if (!held->messages.empty()) note_given(held->messages.back(), 1);
   ends_in_loss_ = has_lost_meanwhile;
   for (std::size_t index = 0; index < held->messages.size(); ++index)
-    subscription_->push(std::move(held->messages[index]), 1, 0, held->marks[index]);
+    subscription_->push(std::move(held->messages[index]), 1, held->marks[index]);
   if (held->loss) subscription_->push(*held->loss);
 }
 

@@ -58,9 +58,7 @@ class Follower {
   // Copies of the subscription's, so that a route need not touch it.
   detail::ArrivalOrder* order;
   std::uint64_t tag;
-  MonoTime burst_until = MonoTime::min();  // the latest of its groups
-  // It has resumed in a best-effort group by a position, and the missed messages could be counted.
-  bool has_resumed = false;
+  MonoTime burst_until = MonoTime::min();     // the latest of its groups
   bool takes_route = false;                   // it ignores the multicasts that also took the routes
   FlowPolicy live_policy = FlowPolicy::drop;  // for the time after its group
   LagDetector lag;
@@ -69,8 +67,6 @@ class Follower {
   // For a subscription that is older than its group's log: from when it is owed stored messages,
   // and until when unstored ones, or reports of their loss, may still arrive.
   MonoTime owed_since{}, live_until = never;
-  // It has resumed in a best-effort group after this number, which this peer had not reached.
-  std::uint64_t resumed_after = 0;
 
   bool renews_last = false;  // a timer will call Memberships::renew_last()
   bool takes_marks = false;  // for its subscriber's cursor

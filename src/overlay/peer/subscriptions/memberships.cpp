@@ -301,7 +301,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   // A position of an ordered group or a log has no cursor, and one without a position has no past.
   const bool can_resume = options.resume_after && options.resume_after->epoch == 0;
   const bool has_become_durable = can_resume && scribe_.is_durable(id) && !waiting.kind.needs_log &&
-                                  wire::Cursor::decode(options.cursor.value_or(""));
+                                  wire::Cursor::decode(detail::cursor_in(options));
   const bool reads_log = !has_become_durable && LogReader::is_needed(logs_, id, waiting.kind);
   if (reads_log ? waiting.join->claimed() : !waiting.join->claim()) return;  // cancelled
   if (reads_log) {
@@ -317,7 +317,9 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   follower.live_policy = waiting.options.flow.value_or(limits_.flow.policy);
   if (group.route) group.route->followers_changed();
   if (!group.route && outlasts_group(follower)) add_standby_route(id);
-  if (options.positions) subscription->set_position({position.epoch, position.sequence});
+  if (options.positions)
+    subscription->set_position(position ? StreamPosition{position.epoch, position.sequence}
+                                        : detail::best_effort_position);
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
   const std::weak_ptr weak = subscription;
   const auto remove = host_.posting([this, id, weak] { ended(id, weak.lock()); });
@@ -339,7 +341,6 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     follower.resuming->was_passed_by =
         interest_.resume_member(id, group.name) ||
         interest_.was_waived_despite(group.name, follower.resuming->absence->subscribed_at);
-    scribe_.mark_start(id);
     resume_in(id, follower);
   } else if (reads_log) {
     follower.reader = std::make_shared<LogReader>(logs_, interest_.index().created_names(),
@@ -368,35 +369,12 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
     renew_last(id, follower);
     return;
   }
-  std::optional<std::uint64_t> missed = scribe::sent_since(after.sequence, scribe_.stream(id));
-  if (interest_.resume_member(id, {group.name.name, group.name.creator})) missed.reset();
-  // What this peer still lacks will arrive or get a report of its own, so it must not be counted.
-  const bool is_catching_up = scribe_.has_unreported_loss(id);
-  follower.has_resumed = missed.has_value();
-  scribe_.mark_start(id);
-  // No window holds more messages, so a position beyond that was never issued.
-  const std::uint64_t lead_max = scribe_.config().window_max / wire::flow_bytes(0, 1);
-  if (const std::uint64_t latest = scribe_.stream(id).latest;
-      missed == 0U && after.sequence > latest && after.sequence - latest <= lead_max) {
-    follower.resumed_after = after.sequence;
-    follower.subscription().set_position(after);
-  }
-  if (missed != 0U) {
-    // A subscriber that leaves before it has read the report must get it again.
-    const StreamPosition reached = follower.subscription().position();
-    follower.subscription().set_position(after);
-    follower.subscription().push(
-        Lost{is_catching_up ? 0 : missed.value_or(0), true, LossCause::not_subscribed}, reached);
-    // Everything that the last two roots have sent since was certainly missed.
-    const wire::StreamState stream = scribe_.stream(id);
-    const std::uint64_t certain =
-        missed ? 0
-               : scribe::sent_since(after.sequence | scribe::accounted_bit, stream)
-                     .value_or(scribe::count_of(stream.latest) + scribe::count_of(stream.previous));
-    if (certain != 0 && !is_catching_up && !follower.takes_route)
-      follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
-    if (wants_last) begin_last(id, follower);
-  }
+  // Without a cursor, nobody can tell what the subscriber has had. One that leaves before it has
+  // read the report must get it again.
+  const StreamPosition reached = follower.subscription().position();
+  follower.subscription().set_position(after);
+  follower.subscription().push(Lost{0, true, LossCause::not_subscribed}, reached);
+  if (wants_last) begin_last(id, follower);
 }
 
 // The subscriber is ahead of this node. Either it comes from a peer that had got further, or the

@@ -110,9 +110,6 @@ class Memberships {
   // So many subscriptions owe a reply, if it asks for any.
   std::size_t multicast(const wire::Multicast& message);
   void prefetch(const scribe::Events::Upcoming& ids) const;
-  // As Events::doubted. Readers of a log look there, and subscribers that have resumed by a
-  // position are warned if another root may have numbered messages while they were away.
-  void doubted(const Id& id, std::uint64_t count, LossCause cause);
   void gap(const Id& group, const scribe::Missed& missed);
   void lost(const Id& group, std::uint64_t count, LossCause cause);
   void replayed(const scribe::OrderItem& item);
@@ -214,8 +211,7 @@ class Memberships {
   void review_resumers(const Id& id);
   MonoTime replay_to(const Id& id, Group& group, Follower& follower, Resuming::InGroup& resumer);
   void give_replayed(Group& group, Follower& follower, scribe::recovery::Resumption::Step step);
-  std::optional<std::uint64_t> sent_in_absence(const Id& id, const Follower& follower) const;
-  void warn_if_uncountable(const Id& id, Follower& follower, Resuming::InGroup& resumer);
+  void warn_if_uncountable(Follower& follower, Resuming::InGroup& resumer);
   void finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer);
   std::uint64_t size_of_loss(const Id& id, Follower& follower, std::uint64_t count);
   void tell_observers_of_loss(const Id& id, const Group& group, std::uint64_t count,

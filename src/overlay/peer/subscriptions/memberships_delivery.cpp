@@ -59,12 +59,6 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
-  // A subscriber's position must not claim to be complete while an earlier loss is unreported.
-  std::optional<wire::Multicast> doubtful;
-  if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group)) {
-    doubtful = multicast;
-    doubtful->sequence &= ~scribe::accounted_bit;
-  }
   wire::CursorMark mark;  // It is computed when the first follower needs it.
   const auto pass_on = [&](Follower& follower, const Message& run) {
     if (multicast.stored && !follower.reader) switch_to_log(group, follower, run.position);
@@ -75,7 +69,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       return;
     }
     if (follower.takes_marks && !mark) mark = mark_of(multicast);
-    follower.multicast(doubtful ? *doubtful : multicast, run, history, translate, mark);
+    follower.multicast(multicast, run, history, translate, mark);
   };
   if (group.route && multicast.in_routes) group.route->note_numbered(multicast.count);
   if (group.route && !multicast.in_routes) {
@@ -154,19 +148,6 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
   const Gap gap = to_gap(missed);
   tell_observers_of_loss(id, position->second, gap.last == 0 ? 0 : gap.last - gap.first + 1,
                          gap.cause);
-}
-
-void Memberships::doubted(const Id& id, std::uint64_t count, LossCause cause) {
-  Group* group = find_mapped(groups_, id);
-  if (!group) return;
-  for (Follower& follower : group->subscriptions) {
-    if (follower.reader) follower.reader->on_lost();
-    if (count == 0 && follower.has_resumed &&
-        host_.now() < follower.owed_since + scribe_.config().retention) {
-      follower.lose({0, true, cause});
-      renew_last(id, follower);
-    }
-  }
 }
 
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {

@@ -41,18 +41,18 @@ void Memberships::send_idle_marks() {
   is_cut_off_ = host_.ring_standing().rights_may_be_stale();
   sends_idle_marks_ = false;
   for (auto& [id, group] : groups_) {
-    const auto send = [&, &tree = id](const Follower& follower, const wire::Position& position) {
+    const auto send = [&, &tree = id](const Follower& follower) {
       if (!follower.takes_marks || !scribe_.recovers(tree)) return;
       sends_idle_marks_ = true;
       const bool is_idle = follower.subscription().queued_events() == 0 &&
                            !follower.is_catching_up() && !follower.awaits_last();
       if (is_idle && !is_cut_off_ && !scribe_.has_unreported_loss(tree))
-        follower.subscription().skip_to({0, position.sequence}, follower.own(mark_now(true)));
+        follower.subscription().skip_to({}, follower.own(mark_now(true)));
     };
-    for (const Follower& follower : group.subscriptions) send(follower, scribe_.position(id));
+    for (const Follower& follower : group.subscriptions) send(follower);
     if (!scribe::is_filter_group(group.name)) continue;
     for (GroupObserver* observer : group.observers)
-      for (const Follower& follower : observer->followers()) send(follower, {});
+      for (const Follower& follower : observer->followers()) send(follower);
   }
   if (sends_idle_marks_) host_.after(idle_mark_interval, [this] { send_idle_marks(); });
 }
@@ -62,21 +62,21 @@ void Memberships::send_idle_marks() {
 bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   State& subscription = follower.subscription();
   const JoinOptions& options = subscription.options();
-  if (!options.cursor || !options.positions) return false;
+  // An application cannot resume a pattern, so only the daemon's clients keep a cursor for one.
+  if (!options.positions || (options.pattern && !options.cursor)) return false;
   follower.takes_marks = true;
   if (!sends_idle_marks_) {
     sends_idle_marks_ = true;
     is_cut_off_ = host_.ring_standing().rights_may_be_stale();
     host_.after(idle_mark_interval, [this] { send_idle_marks(); });
   }
-  std::optional<wire::Cursor> cursor = wire::Cursor::decode(*options.cursor);
-  if (!cursor || !can_resume) {
-    // A subscriber that has only a position is not current before it has read its loss report.
-    subscription.first_mark = mark_now(!options.resume_after);
-    subscription.first_mark.stream = wire::CursorMark::begins;
-    return false;
-  }
-  subscription.first_mark = mark_now(false);
+  std::optional<wire::Cursor> cursor = wire::Cursor::decode(detail::cursor_in(options));
+  const bool resumes = cursor && can_resume;
+  // A subscriber that has only a position is not current before it has read its loss report.
+  subscription.first_mark = mark_now(!resumes && !options.resume_after);
+  if (!resumes) subscription.first_mark.stream = wire::CursorMark::begins;
+  if (!options.cursor) subscription.keep_cursor();
+  if (!resumes) return false;
   const MonoTime now = host_.now();
   const auto on_own_clock = [&](WallTime time) {
     return now - (subscription.first_mark.time - time);
@@ -172,7 +172,7 @@ void Memberships::pass_to_pattern(Follower& follower, const wire::Multicast& mul
     if (!is_due) return;
   }
   const wire::CursorMark mark = follower.takes_marks ? mark_of(multicast) : wire::CursorMark{};
-  follower.subscription().push(run, count, 0, follower.own(mark));
+  follower.subscription().push(run, count, follower.own(mark));
 }
 
 // The patterns get this batch from their own trees, so a later replay must not count it as missing.
@@ -292,7 +292,7 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
     follower.resuming->groups.erase(id);
     return never;
   }
-  warn_if_uncountable(id, follower, resumer);
+  warn_if_uncountable(follower, resumer);
   for (int runs = 0; progress.is_catching_up(); ++runs) {
     if (runs == replayed_runs_max) return now;
     if (!follower.subscription().has_room_for_replay()) return now + resumer_review_interval;
@@ -332,7 +332,7 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
     const wire::Batch allowed =
         interest_.receive(batch.id, {batch.body, batch.count}, interest::hash_text(creator), false);
     if (const auto [run, count] = to_run(creator, batch.id, allowed); count != 0)
-      subscription.push(run, count, 0, mark);
+      subscription.push(run, count, mark);
     if (allowed.count != batch.count) report(batch.count - allowed.count);
     return;
   }
@@ -341,57 +341,37 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
       follower.resuming->is_pattern ? batch.in_filters : static_cast<bool>(batch.stored);
   if (comes_otherwise) return;
   Message run;
-  if (to_message(group, batch, run)) subscription.push(std::move(run), batch.count, 0, mark);
+  if (to_message(group, batch, run)) subscription.push(std::move(run), batch.count, mark);
 }
 
 // --- What the root has not listed ---
 
-// How many messages the group has had since the subscriber's position, if the root's numbers tell.
-std::optional<std::uint64_t> Memberships::sent_in_absence(const Id& id,
-                                                          const Follower& follower) const {
-  const Resuming& resuming = *follower.resuming;
-  if (resuming.is_pattern || resuming.precedes_log || scribe_.has_unreported_loss(id))
-    return std::nullopt;
-  return scribe::sent_since(follower.subscription().options().resume_after->sequence,
-                            scribe_.stream(id));
-}
-
 // Reports a loss of unknown size if messages may be missing that nobody can list or count. The
 // report comes as early as possible, because the missing messages are the older ones.
-void Memberships::warn_if_uncountable(const Id& id, Follower& follower,
-                                      Resuming::InGroup& resumer) {
+void Memberships::warn_if_uncountable(Follower& follower, Resuming::InGroup& resumer) {
   if (resumer.report != Report::undecided) return;
   const bool is_unlisted = resumer.progress.coverage() == Resumption::Coverage::incomplete;
   const bool was_passed_by = std::exchange(follower.resuming->was_passed_by, false);
-  const bool is_uncountable = was_passed_by || (is_unlisted && !sent_in_absence(id, follower));
-  if (!is_uncountable) return;
+  if (!was_passed_by && !is_unlisted) return;
   resumer.report = Report::warned;
   follower.lose({0, true, LossCause::not_subscribed});
 }
 
-// Reports what the replay has not accounted for. Once the subscriber has caught up in all of its
-// groups, this also moves its position to the present.
+// Once the subscriber has caught up in all of its groups, this moves its position to the present.
 void Memberships::finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer) {
-  warn_if_uncountable(id, follower, resumer);
+  warn_if_uncountable(follower, resumer);
   State& subscription = follower.subscription();
   const bool is_pattern = follower.resuming->is_pattern;
   const std::uint64_t accounted = resumer.progress.accounted();
-  bool has_lost = resumer.report == Report::warned;
+  const bool has_lost = resumer.report == Report::warned;
   resumer.report = Report::done;
-  if (!has_lost && resumer.progress.coverage() == Resumption::Coverage::incomplete) {
-    const std::uint64_t sent = sent_in_absence(id, follower).value();
-    has_lost = sent > accounted;
-    if (has_lost) follower.lose({sent - accounted, true, LossCause::not_subscribed});
-  }
   const bool ends_in_loss = resumer.progress.ends_in_loss() || (has_lost && accounted == 0);
   if (ends_in_loss && subscription.options().last) begin_last(id, follower);
   if (follower.is_catching_up() || follower.resuming->precedes_log) return;
   if (const wire::Position end = scribe_.position(id); end && !is_pattern)
     return subscription.skip_to({end.epoch, end.sequence});
-  const bool is_exact = !scribe_.has_unreported_loss(id);
-  const std::uint64_t number = is_pattern ? 0 : scribe_.position(id).sequence;
-  subscription.skip_to({0, is_exact ? number : number & ~scribe::accounted_bit},
-                       mark_now(is_exact));
+  subscription.skip_to(is_pattern ? StreamPosition{} : detail::best_effort_position,
+                       mark_now(!scribe_.has_unreported_loss(id)));
 }
 
 }  // namespace canopy::node

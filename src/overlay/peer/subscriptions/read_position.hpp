@@ -1,8 +1,7 @@
 // How far a subscriber has read: its position, and its cursor if it keeps one here. Both move when
 // an event is taken and not when it is queued, so that a subscriber can resume from them.
 //
-// In a best-effort group the position has the epoch 0, and its sequence is the *loss number*: the
-// number that the root has given to the last message taken. Not thread-safe.
+// In a best-effort group only the cursor moves. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +14,9 @@
 #include "overlay/wire/cursor.hpp"
 
 namespace canopy::detail {
+
+// The position of a subscription to a best-effort group. It only says that there is a past.
+inline constexpr StreamPosition best_effort_position{0, 1};
 
 class ReadPosition {
  public:
@@ -35,11 +37,6 @@ class ReadPosition {
     } else if (after != StreamPosition{}) {
       position_ = after;
     }
-  }
-  // Moves a loss number past messages that were reported as dropped, so that a resumption does not
-  // report them again.
-  void pass_dropped(std::uint64_t count) noexcept {
-    if (position_.epoch == 0 && position_.sequence != 0) position_.sequence += count;
   }
 
   // Marks are ignored until this is called.

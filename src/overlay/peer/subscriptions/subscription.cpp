@@ -38,8 +38,8 @@ GroupMode Subscription::mode() const noexcept {
 
 std::uint64_t Subscription::lost() const noexcept { return state_ ? state_->lost() : 0; }
 
-StreamPosition Subscription::position() const {
-  return state_ && !state_->home.is_parent() ? state_->position() : StreamPosition{};
+ResumePosition Subscription::position() const {
+  return state_ && !state_->home.is_parent() ? state_->resume_position() : ResumePosition{};
 }
 
 namespace detail {

@@ -21,6 +21,12 @@ enum class KnownTo : std::uint8_t {
   all,
 };
 
+// The cursor from which a join continues: that of a daemon's client, or else the application's.
+inline std::string_view cursor_in(const JoinOptions& options) {
+  if (options.cursor) return *options.cursor;
+  return options.resume_after ? options.resume_after->cursor : std::string_view();
+}
+
 class SubscriptionReader {
  public:
   // The key hashes of a run, or null. The last one belongs to its last message.

@@ -205,9 +205,16 @@ StreamPosition SubscriptionState::position() {
   return position_.get();
 }
 
+ResumePosition SubscriptionState::resume_position() {
+  const std::lock_guard lock(*this);
+  ResumePosition position = position_.get();
+  if (position.epoch == 0) position.cursor = position_.encode_cursor();
+  return position;
+}
+
 void SubscriptionState::keep_cursor() {
   const std::lock_guard lock(*this);
-  const auto start = first_mark ? wire::Cursor::decode(options_.cursor.value_or("")) : std::nullopt;
+  const auto start = first_mark ? wire::Cursor::decode(cursor_in(options_)) : std::nullopt;
   position_.keep_cursor(start.value_or(wire::Cursor()));
   position_.pass_mark(first_mark);
 }
@@ -328,20 +335,19 @@ bool SubscriptionState::take_back_request(const MessageId& id) {
   return true;
 }
 
-void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number,
-                             const wire::CursorMark& mark) {
+void SubscriptionState::push(Message message, std::uint32_t count, const wire::CursorMark& mark) {
   std::unique_lock lock(*this);
-  if (over_ || (!mark && give_at_once(lock, message, count, loss_number))) return;
+  if (over_ || give_at_once(lock, message, count, mark)) return;
   copy_if_it_waits(message);
   const std::size_t bytes = queued_bytes_of(message);
-  enqueue(lanes_.droppable(), std::move(message), bytes, count, {0, loss_number}, {}, mark);
+  enqueue(lanes_.droppable(), std::move(message), bytes, count, {}, {}, mark);
   shed();
   hand_over(lock);
 }
 
 bool SubscriptionState::offer(Message message, std::uint32_t count) {
   std::unique_lock lock(*this);
-  if (over_ || give_at_once(lock, message, count, 0)) return true;
+  if (over_ || give_at_once(lock, message, count, {})) return true;
   const std::size_t bytes = queued_bytes_of(message);
   if (!lanes_.empty() && !accepts(bytes, count)) {
     note_refusal();
@@ -369,7 +375,7 @@ std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uin
   std::unique_lock lock(*this);
   if (over_ || sealed_) return 0;
   if (count > 1 && wanted == count && count <= job_room() && fits(queued_bytes_of(run), count) &&
-      give_at_once(lock, run, count, 0))
+      give_at_once(lock, run, count, {}))
     return count;
   copy_if_it_waits(run);
   const Payload batch = std::exchange(run.payload, {});
@@ -392,7 +398,7 @@ bool SubscriptionState::take_share(Message& run, std::uint32_t count, const Keys
                                    bool handed_back) {
   std::unique_lock lock(*this);
   if (over_ || sealed_) return false;
-  if (give_at_once(lock, run, count, 0)) return true;
+  if (give_at_once(lock, run, count, {})) return true;
   copy_if_it_waits(run);
   const std::size_t bytes = queued_bytes_of(run);
   if (has_client_prefetch()) client_->anycasts += count;
@@ -461,7 +467,8 @@ void SubscriptionState::push_notice(Lane& lane, Event event, const StreamPositio
   may_hold_losses_ |= std::holds_alternative<Lost>(event);
   enqueue(lane, std::move(event), sizeof(Event), 1, rewound_to, {}, mark);
   if (&lane == &lanes_.droppable()) shed();
-  hand_over(lock);
+  pass_unwanted_marks();
+  if (!lanes_.empty() || has_report()) hand_over(lock);
 }
 
 void SubscriptionState::push(Presence presence) {
@@ -520,27 +527,32 @@ void SubscriptionState::take_part(Lane& lane, std::uint32_t count, std::vector<E
   if (run.count == 0) lane.pop();
 }
 
-// `loss_number` belongs to the last of these messages, or is 0.
-void SubscriptionState::advance_position(const Message& first, std::uint32_t count,
-                                         std::uint64_t loss_number) noexcept {
+void SubscriptionState::advance_position(const Message& first, std::uint32_t count) noexcept {
   on_taken(first, count);
   position_.pass_messages(first, count);
-  // A best-effort subscriber whose group has become durable resumes in the log.
-  if (loss_number != 0 && options_.positions && !durable::is_log_epoch(position_.get().epoch))
-    position_.set({0, loss_number});
 }
 
 void SubscriptionState::advance_position(const QueuedEvent& queued, std::uint32_t count) noexcept {
   position_.pass_mark(queued.mark.before(queued.count - count));
   if (const auto* message = std::get_if<Message>(&queued.event)) {
-    const std::uint64_t last = queued.position.sequence;
-    advance_position(*message, count, last == 0 ? 0 : last - (queued.count - count));
+    advance_position(*message, count);
   } else {
     position_.pass_notice(queued.event, queued.position);
   }
 }
 
+// A subscriber that has not asked for a cursor is not woken by an event that only moves it.
+void SubscriptionState::pass_unwanted_marks() {
+  if (options_.cursor) return;
+  Lane& lane = lanes_.droppable();
+  while (!lane.empty() && lane.front().mark && dropped_.empty()) {
+    if (!is_skip(lane.front().event)) return;
+    advance_position(dequeue(lane), 1);
+  }
+}
+
 bool SubscriptionState::deliverable() {
+  pass_unwanted_marks();
   Lane& kept = lanes_.kept();
   while (!kept.empty() && is_ended_request(kept.front().event)) dequeue(kept);
   return !lanes_.empty() || has_report();
@@ -559,12 +571,13 @@ void SubscriptionState::hand_over(Lock& lock) {
 
 // A waiting receive that has room for a whole run gets it without the queue.
 bool SubscriptionState::give_at_once(Lock& lock, Message& run, std::uint32_t count,
-                                     std::uint64_t loss_number) {
+                                     const wire::CursorMark& mark) {
   if (run.request || !waiting_ || count > waiting_max_ || ready_ || client_ || deliverable())
     return false;
   const std::size_t bytes = queued_bytes_of(run);
   if (!accepts(bytes, count) || !waiting_->claim()) return false;
-  advance_position(run, count, loss_number);
+  position_.pass_mark(mark);
+  advance_position(run, count);
   if (is_job(run)) jobs_.start(count);
   consumed_ += wire::flow_bytes(bytes - sizeof(Message), count);
   const auto operation = std::exchange(waiting_, nullptr);
@@ -625,9 +638,7 @@ void SubscriptionState::pass_dropped_marks(std::vector<Delivery>* taken) {
 // The first event of a receive is not skipped, because a receive yields at least one.
 std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool first) {
   if (!dropped_.empty()) {
-    const Lost report = dropped_.take_report();
-    position_.pass_dropped(report.count);
-    return Delivery{report};
+    return Delivery{dropped_.take_report()};
   }
   if (!presence_.empty()) return Delivery{presence_.take()};
   QueuedEvent oldest = dequeue(lanes_.oldest_lane());

@@ -110,6 +110,7 @@ class SubscriptionState : public SubscriptionReader,
   void leave() final;
   void drain() override;
   StreamPosition position();
+  ResumePosition resume_position();
   void keep_cursor() final;
   std::string cursor() final;
   std::size_t queued_events() final;
@@ -193,8 +194,7 @@ class SubscriptionState : public SubscriptionReader,
   void miss(const Gap& gap);
   void drop(std::uint64_t count);
   // Makes room.
-  void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0,
-            const wire::CursorMark& mark = {});
+  void push(Message message, std::uint32_t count = 1, const wire::CursorMark& mark = {});
   void push(const Gap& gap) { push_notice(lanes_.droppable(), gap); }
   // Once the event has been taken, position() is `rewound_to`, if that is given.
   void push(const Lost& lost, const StreamPosition& rewound_to = {},
@@ -275,13 +275,13 @@ class SubscriptionState : public SubscriptionReader,
   QueuedEvent dequeue(Lane& lane);
   void take_part(Lane& lane, std::uint32_t count, std::vector<Event>* events);
   void advance_position(const QueuedEvent& queued, std::uint32_t count) noexcept;
-  void advance_position(const Message& first, std::uint32_t count,
-                        std::uint64_t loss_number) noexcept;
+  void advance_position(const Message& first, std::uint32_t count) noexcept;
   std::optional<Delivery> take_next(bool first);
   void pass_dropped_marks(std::vector<Delivery>* taken);
+  void pass_unwanted_marks();
   void notify_if_drained();
   void hand_over(Lock& lock);
-  bool give_at_once(Lock& lock, Message& run, std::uint32_t count, std::uint64_t loss_number);
+  bool give_at_once(Lock& lock, Message& run, std::uint32_t count, const wire::CursorMark& mark);
   void shed();
 
   std::vector<Event> take(std::size_t max_events);
