@@ -83,7 +83,7 @@ PLANTED = {bug: () for bug in (
     "last-not-fetched", "anycast-retaken", "moves-forgotten")}
 PLANTED["gap-not-told"] = ("--hard",)  # there are few gaps where all keeps within its bounds
 PLANTED |= {bug: ("--whole",) for bug in (
-    "drop-not-told", "refusal-ignored", "share-not-queued",
+    "drop-not-told", "refusal-ignored", "share-not-queued", "stamp-ignored",
     "route-not-drained", "frame-overtakes", "hole-ignored", "tail-not-fetched")}
 PLANTED |= {bug: ("--turnover",) for bug in ("copies-not-passed-on", "transients-counted")}
 for bug, options in PLANTED.items():

@@ -49,8 +49,7 @@ json::object describe_path(const delivery::Way& way, const interest::Index& inde
   std::set<std::string> queue_groups;
   std::set<std::string> logs;
   for (const interest::Targets* targets : matches) {
-    const bool has_routes = way.path <= delivery::Path::both &&
-                            delivery::route_state(index, *targets) == RouteState::direct;
+    const bool has_routes = delivery::route_state(index, *targets) == RouteState::direct;
     if (!targets->literal && has_routes) routed.insert(targets->name().name);
     if (!targets->literal &&
         targets->subscribers.size() > (has_routes ? targets->routes.size() : 0))

@@ -18,8 +18,8 @@ bool lets_token_join(const wire::AccessList& list, const std::string& token_key)
 }
 
 bool PendingBatch::admits(std::uint32_t index, const std::string& token_key) const {
-  const auto list = lists.find(index);
-  return list == lists.end() || lets_token_join(*list->second, token_key);
+  const wire::AccessList* list = list_of(index);
+  return !list || lets_token_join(*list, token_key);
 }
 
 void PendingBatch::finish(std::uint32_t index, errc error, bool wanted) {

@@ -21,7 +21,17 @@ struct PendingBatch {
   static constexpr std::uint32_t no_outcome = UINT32_MAX;
 
   // Whether the group of its name lets copies go elsewhere.
-  enum class Verdict : std::uint8_t { allowed, awaited, refused };
+  enum class Verdict : std::uint8_t {
+    allowed,
+    awaited,
+    refused,
+    unknown,  // The group may have the message, but nobody has said who else may get it.
+  };
+  // What a created group's definition says about the copies of a message that it has accepted.
+  struct Clearance {
+    wire::AccessRef list;  // It is null if everybody may join.
+    std::string stamp;     // This precedes the content in copies for patterns (delivery/stamp.hpp).
+  };
 
   // One message. Its flags are independent facts that its copies establish.
   struct Item {
@@ -39,7 +49,8 @@ struct PendingBatch {
     // The outcome that gives its root and position, and its place among that outcome's messages.
     std::uint32_t outcome = no_outcome;
     std::uint32_t offset = 0;
-    PeerRef bypassed_root = {};  // The root of its group, if only routes carry it.
+    PeerRef bypassed_root = {};            // The root of its group, if only routes carry it.
+    const Clearance* clearance = nullptr;  // It is null unless the group was created.
   };
 
   // Consecutive items that go to the same routes. Each route gets them as one copy, and the run is
@@ -80,8 +91,7 @@ struct PendingBatch {
   std::forward_list<Run> runs;
   std::vector<Tally> tallies;  // This is empty unless the publish counts members.
   std::vector<scribe::PublishOutcome> outcomes;
-  // The access lists of the items that not everybody may see, by their indexes.
-  std::map<std::uint32_t, wire::AccessRef> lists;
+  std::vector<std::shared_ptr<const Clearance>> clearances;  // The items point to these.
   // The logs whose queue groups get stored items, by the hashes of their names. Null is no list.
   std::map<std::uint64_t, wire::AccessRef> log_lists;
   bool has_logs = false;  // Logs store some of the items as their subjects.
@@ -90,6 +100,7 @@ struct PendingBatch {
   wire::Reach missed;          // The subtrees that did not confirm.
   std::size_t incomplete = 0;  // The number of items with copies under way.
   std::size_t kept = 0;        // The number of copies that no item waits for any more.
+  bool is_request = false;     // Its group has it as a request, so only patterns get copies.
   bool has_direct_copies = false;
   bool has_unassigned = false;
   bool touched = false;  // The batch is in the list that the Distributor will look at next.
@@ -112,6 +123,19 @@ struct PendingBatch {
   std::uint64_t unreported_misses() const noexcept;
   bool is_persisted(const Item& item) const noexcept {
     return item.outcome != no_outcome && outcomes[item.outcome].persisted;
+  }
+  // Returns the access list of the item's group, or null if everybody may join.
+  const wire::AccessList* list_of(std::uint32_t index) const noexcept {
+    return items[index].clearance ? items[index].clearance->list.get() : nullptr;
+  }
+  std::string_view stamp_of(std::uint32_t index) const noexcept {
+    return items[index].clearance ? items[index].clearance->stamp : std::string_view();
+  }
+  // Appends the item with its id, and with this stamp before its content.
+  void append_to(wire::BatchWriter& writer, std::uint32_t index, std::string_view stamp) const {
+    const Item& item = items[index];
+    const wire::NamedEntry head{item.sequence, item.entry.name, stamp};
+    wire::copy_bytes(item.entry.content, head.append_to(writer, item.entry.content.size()));
   }
   // Whether the holder of this token may join the item's group.
   bool admits(std::uint32_t index, const std::string& token_key) const;

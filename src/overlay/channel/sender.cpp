@@ -17,13 +17,12 @@ constexpr std::size_t lookahead = 8;
 
 // On the wire, an entry's number is the sequence of its id, so its key goes into the header.
 void append(const Sender::Copy& copy, wire::BatchWriter& writer, interest::pb::Delivery& delivery) {
-  wire::NamedEntry entry = copy.entry();
+  const wire::NamedEntry& entry = copy.entry();
   if (entry.number != 0 || !delivery.keys().empty()) {
     delivery.mutable_keys()->Resize(static_cast<int>(writer.count()), 0);
     delivery.add_keys(entry.number);
   }
-  entry.number = copy.pending->items[copy.item].sequence;
-  entry.append_to(writer);
+  copy.pending->append_to(writer, copy.item, copy.stamp());
 }
 
 // The receipt of a copy may be delayed only while its destination is far from full.
@@ -67,10 +66,14 @@ Sender::Channel& Sender::channel_of(Remote& receiver, bool shared, std::uint64_t
   return receiver.channels.emplace(key, Channel{receiver, shared, id, attempt}).first->second;
 }
 
+std::string_view Sender::Copy::stamp() const {
+  return destination->route ? pending->stamp_of(item) : std::string_view();
+}
+
 void Sender::add(Destination& destination, Copy copy) {
-  const std::size_t size = copy.run ? copy.run->size : copy.entry().size();
-  copy.size = size;
   copy.destination = &destination;
+  const std::size_t size = copy.run ? copy.run->size : copy.entry().size() + copy.stamp().size();
+  copy.size = size;
   destination.idle_ticks = 0;
   ++destination.unconfirmed;
   destination.bytes += size;
@@ -307,9 +310,9 @@ void Sender::send_messages(Channel& channel) {
     if (destinations_.size() > cached_destinations_max && end > channel.sent + lookahead)
       __builtin_prefetch(next[lookahead].destination);
     if (copy.place.load != first.load) break;
-    // Consecutive copies of one message share it in the frame.
+    // Consecutive copies of one message share it in the frame, unless only one has a stamp.
     const bool shares_message = channel.shared && previous && previous->pending == copy.pending &&
-                                previous->item == copy.item &&
+                                previous->item == copy.item && previous->size == copy.size &&
                                 previous->place.index == copy.place.index;
     if (!shares_message) {
       const int distance = previous ? copy.place.index - previous->place.index : 1;

@@ -65,6 +65,8 @@ class Sender {
       run ? pending->finish(*run, error, wanted) : pending->finish(item, error, wanted);
     }
     const wire::NamedEntry& entry() const { return pending->items[item].entry; }
+    // Only a pattern's route gets the stamp, because other destinations have one subscriber each.
+    std::string_view stamp() const;
     // A copy with a key must go to the queue member that its key selects.
     bool has_key() const { return entry().number != 0; }
     // The bytes that the copy takes of its channel's window. A carried copy takes less, because a

@@ -1,5 +1,5 @@
-// Holds a publisher's copies for queue members until the access list of their group says who may
-// get them. There is one gate for each name, which keeps its messages in order. No I/O.
+// Gives the messages that a root has accepted their verdict, once the group's access list says who
+// may get them, and sends their copies to queue members. There is one gate for each name. No I/O.
 #pragma once
 
 #include "overlay/delivery/dispatcher.hpp"
@@ -9,7 +9,7 @@ namespace canopy::delivery {
 class AccessGates {
  public:
   using Indices = std::vector<std::uint32_t>;
-  using OnDispatched = std::function<void(const channel::PendingBatch&)>;
+  using OnDispatched = std::function<void(const wire::GroupName&, const channel::PendingBatch&)>;
 
   AccessGates(const interest::Host& host, const interest::Index& index, Dispatcher& dispatcher,
               std::vector<channel::PendingBatch*>& touched, OnDispatched on_dispatched,
@@ -23,8 +23,9 @@ class AccessGates {
 
   // Both finish one copy of each item. `name` is the name of the items, or of a log that has stored
   // them. hold() always fetches the list. pass() is for messages that their root has accepted, and
-  // fetches the list only if it may have changed.
-  void hold(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items);
+  // fetches the list only if it may have changed. `is_created` says that the name had a definition.
+  void hold(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items,
+            bool is_created);
   void pass(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items,
             bool is_created);
   bool holds(const wire::GroupName& name) const {
@@ -35,15 +36,27 @@ class AccessGates {
   MonoTime tick(MonoTime now);
 
  private:
+  using ClearanceRef = std::shared_ptr<const channel::PendingBatch::Clearance>;
+  struct Waiting {
+    channel::PendingBatch* pending = nullptr;
+    Indices items;
+    bool is_created = false;
+  };
   struct Gate {
-    std::deque<std::pair<channel::PendingBatch*, Indices>> waiting;
-    bool looking = false;      // The list is being fetched.
+    std::deque<Waiting> waiting;
+    bool looking = false;      // The list is being fetched, or the name is in `unasked_`.
     MonoTime open_until = {};  // Until then, pass() may assume that anybody may join the group.
+    ClearanceRef clearance;    // This is the result of the latest fetch.
   };
 
-  void dispatch(const wire::GroupName& name, channel::PendingBatch& pending, std::uint32_t item,
-                const wire::AccessRef& list);
+  void dispatch(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items,
+                const ClearanceRef& clearance);
   void look(const wire::GroupName& name);
+  void ask_roots();
+  void on_answer(const wire::GroupName& name, std::size_t count, MonoTime asked_at,
+                 boost::system::error_code error, const wire::GroupState& state);
+  bool is_usable_without_group(const wire::GroupName& name, bool was_created) const;
+  bool may_publish(const channel::PendingBatch& pending, const wire::AccessRef& list) const;
 
   const interest::Host& host_;
   const interest::Index& index_;
@@ -52,6 +65,8 @@ class AccessGates {
   const OnDispatched on_dispatched_;
   const std::function<void()>& after_completion_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;
+  std::deque<wire::GroupName> unasked_;  // These names wait until fewer fetches are under way.
+  std::size_t looks_ = 0;
   MonoTime sweep_at_ = never;
   interest::Matches matches_;
 };

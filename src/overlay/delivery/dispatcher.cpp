@@ -57,6 +57,12 @@ void Dispatcher::set_origin(std::uint64_t member, std::uint64_t origin) {
     origins_[member] = origin;
 }
 
+bool Dispatcher::lets_join(const wire::AccessList* list, const interest::Entry& entry) const {
+  return !list ||
+         (!entry.token_only && scribe::grants(list->join, host_.env.peers().id(entry.owner))) ||
+         channel::lets_token_join(*list, entry.token_key());
+}
+
 // Whether the member may get the copy: it is not the publisher's own origin, and it may join.
 bool Dispatcher::admits(const Copy& copy, const interest::Entry& member) const {
   const channel::PendingBatch& pending = *copy.pending;
@@ -64,14 +70,8 @@ bool Dispatcher::admits(const Copy& copy, const interest::Entry& member) const {
     const auto own = origins_.find(member.id);
     if (own != origins_.end() && own->second == pending.terms.origin) return false;
   }
-  const auto lets_join = [&](const wire::AccessList* list) {
-    return !list ||
-           (!member.token_only && scribe::grants(list->join, host_.env.peers().id(member.owner))) ||
-           channel::lets_token_join(*list, member.token_key());
-  };
-  const auto own = pending.lists.find(copy.item);
-  return (own == pending.lists.end() || lets_join(own->second.get())) &&
-         lets_join(log_list_for(pending, copy.item, member));
+  return lets_join(pending.list_of(copy.item), member) &&
+         lets_join(log_list_for(pending, copy.item, member), member);
 }
 
 void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches) {
@@ -228,9 +228,12 @@ void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, con
   const Copy whole{&pending, item};
   Copy carried = whole;
   channel::Carrier& carrier = channels_.carrier();
-  if (fan.is_carried)
-    carried.place =
-        carrier.add({pending.items[item].sequence, whole.entry().name, whole.entry().content});
+  if (fan.is_carried) {
+    wire::NamedEntry entry{pending.items[item].sequence, whole.entry().name, whole.entry().content};
+    std::string stamped(pending.stamp_of(item));
+    if (!stamped.empty()) entry.content = stamped.append(entry.content);
+    carried.place = carrier.add(entry);
+  }
   for (Destination* destination : fan.destinations) {
     const bool is_carried =
         fan.is_carried && carrier.reaches(destination->peer()) && !destination->is_passed_over();

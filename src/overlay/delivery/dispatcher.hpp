@@ -26,7 +26,7 @@ class Dispatcher final : private channel::Sender::Owner {
         channels_(host, table, *this, std::move(send)) {}
 
   // Adds a copy of the item for each queue and direct filter among the matches, as far as
-  // PendingBatch::lists lets its members join.
+  // PendingBatch::list_of() lets its members join.
   void dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches);
   // Does the same for the items from `first` up to `end` that have ids. They must have one name,
   // and there must be a match.
@@ -40,6 +40,8 @@ class Dispatcher final : private channel::Sender::Owner {
   // It returns null if there is none, or if the queue group has a live member for the name itself.
   const interest::Targets* log_with_queue(const std::string& creator, MatchSpan matches,
                                           const std::string& queue);
+  // Whether the list, which may be null, admits the entry's subscriber.
+  bool lets_join(const wire::AccessList* list, const interest::Entry& entry) const;
   // The routes of one text.
   struct Fan {
     std::span<channel::Sender::Destination* const> destinations;

@@ -11,6 +11,8 @@
 namespace canopy::delivery {
 namespace {
 
+using Verdict = channel::PendingBatch::Verdict;
+
 // The messages of a batch are reported together, unless some of them take longer than this.
 constexpr Duration report_delay_max = std::chrono::milliseconds(5);
 // From this size on, by wire::flow_bytes(), a frame of their own costs less than handling each
@@ -22,6 +24,7 @@ std::size_t memory_of(const channel::PendingBatch& pending) {
          sizeof(channel::PendingBatch);
 }
 
+bool has_patterns(const interest::Targets* targets) { return !targets->subscribers.empty(); }
 bool has_queues(const interest::Targets* targets) { return !targets->queues().empty(); }
 bool has_queues_or_logs(const interest::Targets* targets) {
   return has_queues(targets) || !targets->logs().empty();
@@ -65,8 +68,7 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   if (!named && terms.only_queue.empty()) {
     index_.match(name.creator, name.name, matches_);
     if (std::ranges::none_of(matches_, has_queues_or_logs) && scribe::valid_name(name) &&
-        (std::ranges::none_of(matches_, &interest::Targets::active) ||
-         index_.state() != interest::Index::State::current)) {
+        std::ranges::none_of(matches_, &interest::Targets::active)) {
       missed_.published().note(name.creator, name.name, host_.env.now(), false);
       host_.scribe.publish(name, ack, std::move(body), std::move(done), terms);
       return;
@@ -86,6 +88,48 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
     return;
   }
 
+  channel::PendingBatch& pending =
+      add_batch(name, key, ack, std::move(body), std::move(done), terms);
+  if (terms.only_queue.empty()) {
+    route(pending);
+  } else {
+    route_to_one_queue(pending);
+  }
+  end_routing(pending);
+}
+
+// A request does not tell its caller when the root has accepted it, so the gate checks the right to
+// publish. Nobody waits for the copy, so the patterns are told if it fails.
+void Distributor::copy_request(const wire::GroupName& name, std::uint64_t sequence, Buffer body,
+                               scribe::TokenKey key) {
+  index_.match(name.creator, name.name, matches_);
+  missed_.published().note(name.creator, name.name, host_.env.now(), false);
+  if (std::ranges::none_of(matches_, has_patterns)) return;
+  channel::PendingBatch& pending =
+      add_batch(name, 0, wire::AckMode::root, std::move(body), [](const auto&) {},
+                {.key = std::move(key), .outage = scribe::OutagePolicy::extend_timeout});
+  pending.is_request = true;
+  channel::PendingBatch::Item& item = pending.items.front();
+  item.sequence = sequence;
+  verdicts_.add(pending, 0, 1);
+  const Path path =
+      choose_path(index_, name.creator, name.name, matches_, false, pending.started).path;
+  if (bytes_ >= kept_bytes_max(host_.config) + host_.config.pending_bytes_max / 2) {
+    item.verdict = Verdict::unknown;
+  } else if (path == Path::group || path == Path::created_group) {
+    item.verdict = Verdict::awaited;
+    ++item.copies;
+    gates_.hold(name, pending, {0}, path == Path::created_group);
+  }
+  verdicts_.review(name.creator, name.name);
+  end_routing(pending);
+}
+
+channel::PendingBatch& Distributor::add_batch(const wire::GroupName& name, std::uint64_t key,
+                                              wire::AckMode ack, Buffer body,
+                                              scribe::PublishCompletion done,
+                                              const scribe::PublishTerms& terms) {
+  const bool named = name.name.empty();
   ++last_batch_;
   channel::PendingBatch& pending = batches_[last_batch_];
   pending.number = last_batch_;
@@ -110,12 +154,11 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   pending.incomplete = pending.items.size();
   if (ack == wire::AckMode::members) pending.tallies.resize(pending.items.size());
   bytes_ += memory_of(pending);
-  if (terms.only_queue.empty()) {
-    route(pending);
-  } else {
-    route_to_one_queue(pending);
-  }
-  for (std::uint32_t item = 0; item < terms.count; ++item)
+  return pending;
+}
+
+void Distributor::end_routing(channel::PendingBatch& pending) {
+  for (std::uint32_t item = 0; item < pending.items.size(); ++item)
     pending.finish(item, errc::no_such_group, false);
   if (pending.incomplete != pending.items.size()) pending.touch(touched_);
   watch_progress(pending);
@@ -161,18 +204,22 @@ void Distributor::route(channel::PendingBatch& pending) {
     const bool to_filters = way.path == Path::filters || way.path == Path::both;
     const bool has_logs =
         std::ranges::any_of(matches_, [](const auto* one) { return !one->logs().empty(); });
-    const bool gated =
-        !to_filters && (way.deleted || std::ranges::any_of(matches_, has_queues_or_logs));
+    const bool holds_patterns = !to_filters && std::ranges::any_of(matches_, has_patterns);
+    const bool gated = !to_filters && (holds_patterns || way.deleted ||
+                                       std::ranges::any_of(matches_, has_queues_or_logs));
+    if (holds_patterns) verdicts_.add(pending, first, end);
     for (std::uint32_t index = first; index < end; ++index) {
-      if (gated) pending.items[index].verdict = channel::PendingBatch::Verdict::awaited;
+      if (gated) pending.items[index].verdict = Verdict::awaited;
       pending.items[index].bypassed_root = way.bypassed_root;
       if (has_logs) logs_.add(pending, index, matches_);
       if (!pending.tallies.empty()) expect_members(pending, index);
     }
     if (way.path != Path::filters) {
       const auto [place, added] = group_places.try_emplace(name, groups.size());
-      if (added)
+      if (added || groups[place->second].second.gated != gated) {  // A catalog is not gated.
+        place->second = groups.size();
         groups.emplace_back(name, Subset{{}, way.path, gated, {}, way.routed, way.literal});
+      }
       add_to(groups[place->second].second);
     }
     if (way.routed) taken_.push_back(way.literal);
@@ -219,26 +266,82 @@ void Distributor::end_name_run(std::uint32_t end) {
 // Sends items with the name of a deleted group to the entries that match it. This finishes one copy
 // of each item.
 void Distributor::route_without_group(channel::PendingBatch& pending, const Indices& items) {
+  const std::string_view name = pending.items[items.front()].entry.name;
   interest::Matches matches;
-  index_.match(pending.creator, pending.items[items.front()].entry.name, matches);
-  for (const interest::Targets* targets : matches) {
-    if (targets->subscribers.empty()) continue;
-    const bool with_tree = needs_tree(*targets, pending);
-    const bool routed = routes_.takes_routes(*targets, with_tree, pending);
-    if (with_tree || !routed)
-      send_to_tree(pending, {.items = items, .in_routes = routed, .targets = targets});
-    if (!routed) continue;
-    taken_ = {targets};
-    find_destinations();
-    for (const std::uint32_t index : items) dispatcher_.fan_out(pending, index, {destinations_});
-  }
+  index_.match(pending.creator, name, matches);
   for (const std::uint32_t index : items) {
     dispatcher_.dispatch(pending, index, matches);
-    pending.items[index].verdict = channel::PendingBatch::Verdict::allowed;
+    pending.items[index].verdict = Verdict::allowed;
     pending.finish(index, errc::no_such_group, false);
   }
+  verdicts_.review(pending.creator, name);
   pending.touch(touched_);
   watch_progress(pending);
+}
+
+// Sends the patterns their copies of items that have got their verdict.
+void Distributor::release(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end) {
+  const Verdict verdict = pending.items[first].verdict;
+  Indices items;
+  for (std::uint32_t index = first; index < end; ++index)
+    if (!pending.items[index].duplicate) items.push_back(index);
+  interest::Matches matches;
+  if (verdict != Verdict::refused && !items.empty())
+    index_.match(pending.creator, pending.items[first].entry.name, matches);
+  for (const interest::Targets* targets : matches) {
+    if (verdict == Verdict::unknown) {
+      for (const interest::Entry* filter : targets->subscribers) missed_.skipped(*filter);
+    } else if (has_patterns(targets)) {
+      send_to_pattern(pending, items, *targets);
+    }
+  }
+  for (std::uint32_t index = first; index < end; ++index)
+    pending.finish(index, errc::no_such_group, false);
+  pending.touch(touched_);
+  watch_progress(pending);
+}
+
+// The items must have the same clearance. A route or tree gets them only if their access list
+// admits one of its subscribers.
+void Distributor::send_to_pattern(channel::PendingBatch& pending, const Indices& items,
+                                  const interest::Targets& targets) {
+  const auto is_admitted = [&](const interest::Entry* filter) {
+    return dispatcher_.lets_join(pending.list_of(items.front()), *filter);
+  };
+  const bool with_tree = needs_tree(targets, pending);
+  const bool routed = routes_.takes_routes(targets, with_tree, pending);
+  const auto reads_tree = [&](const interest::Entry* filter) {
+    return is_admitted(filter) && (!routed || !filter->is_route());
+  };
+  const bool is_open = !pending.list_of(items.front());
+  if (is_open ? with_tree || !routed : std::ranges::any_of(targets.subscribers, reads_tree)) {
+    send_to_tree(pending,
+                 {.items = items, .gated = true, .in_routes = routed, .targets = &targets});
+  } else if (targets.subscribers.size() > targets.routes.size()) {
+    tell_withheld(pending, items.back(), targets);
+  }
+  if (!routed) return;
+  destinations_.clear();
+  for (const interest::Entry* route : targets.routes)
+    if (is_admitted(route)) destinations_.push_back(&dispatcher_.channels().destination_of(*route));
+  const std::size_t bytes = items.size() * pending.items[items.front()].entry.size();
+  const Dispatcher::Fan fan{destinations_,
+                            is_open && routes_.is_carried(destinations_, bytes, pending)};
+  for (const std::uint32_t index : items) dispatcher_.fan_out(pending, index, fan);
+  if (!destinations_.empty()) routed_ += items.size();
+}
+
+// A subscriber that resumes or joins relies on the tree having had every matching message for as
+// long as it has had any subscriber. The bare stamp makes one with a right to the item report a
+// loss. No publish waits for it, so subscribers without that right cannot slow the group down.
+void Distributor::tell_withheld(const channel::PendingBatch& pending, std::uint32_t item,
+                                const interest::Targets& targets) {
+  wire::BatchWriter writer;
+  wire::NamedEntry{pending.items[item].sequence, pending.items[item].entry.name,
+                   pending.stamp_of(item)}
+      .append_to(writer);
+  host_.scribe.publish(targets.tree(), wire::AckMode::none, writer.finish().body,
+                       [](const auto&) {}, {.in_filters = true, .in_routes = true});
 }
 
 // Gives ids to the items that Scribe has not given one as part of a group's batch. All copies of a
@@ -252,7 +355,7 @@ void Distributor::assign_ids(channel::PendingBatch& pending) {
   }
   // An item without an id has been refused by Scribe on its way to the group.
   for (channel::PendingBatch::Item& item : pending.items)
-    if (item.sequence == 0) item.verdict = channel::PendingBatch::Verdict::refused;
+    if (item.sequence == 0) item.verdict = Verdict::refused;
 }
 
 // Fills `destinations_` for the routes in `taken_`. The separate short loops let the cache misses
@@ -336,7 +439,7 @@ void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
       name = log->name();
     }
     ++item.copies;
-    gates_.hold(name, pending, {index});
+    gates_.hold(name, pending, {index}, false);
   }
 }
 
@@ -369,7 +472,7 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
   terms.is_listed = index_.find_name(interest::hash_name(pending.creator, name)) != nullptr;
   // A name without a group must not break the chain, because a queue member may take the message.
   if (subset.gated && subset.path == Path::group) terms.chain = 0;
-  // The queue members' copies need the root's verdict.
+  // The other copies need the root's verdict.
   const bool needs_ack = subset.gated && pending.ack == wire::AckMode::none;
   for (auto next = subset.items.begin(); next != subset.items.end();) {
     Subset sent{{}, subset.path, subset.gated};
@@ -402,6 +505,18 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
   }
 }
 
+// Counts the peers in the pattern's tree that have no subscriber whom the list admits. They confirm
+// a message like the others, but must not count as its members.
+std::size_t Distributor::count_strangers(const interest::Targets& targets,
+                                         const wire::AccessList* list) const {
+  std::map<PeerRef, bool> is_admitted;
+  for (const interest::Entry* filter : targets.subscribers)
+    if (filter->kind != interest::FilterKind::route_only && !filter->is_away())
+      is_admitted[filter->owner] |= dispatcher_.lets_join(list, *filter);
+  return static_cast<std::size_t>(
+      std::ranges::count_if(is_admitted, [](const auto& peer) { return !peer.second; }));
+}
+
 void Distributor::send_to_tree(channel::PendingBatch& pending, const Subset& subset) {
   const wire::GroupName& tree = subset.targets->tree();
   const Indices& items = subset.items;
@@ -411,17 +526,25 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Subset& sub
   terms.in_filters = true;
   terms.is_listed = true;
   terms.in_routes = subset.in_routes;
+  // The group has these messages, so the failure of a later one must not hold them back.
+  if (subset.gated) terms.chain = 0;
+  const std::size_t strangers =
+      pending.tallies.empty() ? 0
+                              : count_strangers(*subset.targets, pending.list_of(items.front()));
   for (auto next = items.begin(); next != items.end();) {
-    Subset sent{.items = {}, .tree = tree.name, .awaits_subscriber = subset.targets->is_deserted()};
+    Subset sent{.items = {},
+                .gated = subset.gated,
+                .tree = tree.name,
+                .awaits_subscriber = subset.targets->is_deserted(),
+                .strangers = strangers};
     sent.items.reserve(static_cast<std::size_t>(items.end() - next));
     wire::BatchWriter writer;
     for (; next != items.end(); ++next) {
       channel::PendingBatch::Item& item = pending.items[*next];
       if (item.sequence == 0) continue;  // Scribe has refused the copy for its group.
-      wire::NamedEntry entry = item.entry;
-      if (!writer.has_room_for(entry.size())) break;
-      entry.number = item.sequence;
-      entry.append_to(writer);
+      const std::string_view stamp = pending.stamp_of(*next);
+      if (!writer.has_room_for(item.entry.size() + stamp.size())) break;
+      pending.append_to(writer, *next, stamp);
       ++item.copies;
       sent.items.push_back(*next);
     }
@@ -451,8 +574,9 @@ void Distributor::completed(channel::PendingBatch& pending, const Subset& subset
   // The root of a deleted group that was not restricted leaves its messages to their publisher.
   const bool skips_group =
       is_deleted && outcome.no_members && is_group && subset.path != Path::both;
+  const bool gives_verdict = subset.gated && is_group && !skips_group;
   const bool passes_gate =
-      subset.gated && !skips_group &&
+      gives_verdict &&
       (error == errc{} || (error == errc::no_such_group && subset.path == Path::group));
   // That a name has no group is not worth reporting, unless the group was deleted.
   const bool says_something = error != errc::no_such_group || is_deleted;
@@ -476,8 +600,13 @@ void Distributor::completed(channel::PendingBatch& pending, const Subset& subset
                                           item.error == errc{}
                                     : item.outcome == channel::PendingBatch::no_outcome;
     item.duplicate |= outcome.duplicate;
-    if (subset.gated && !passes_gate && !skips_group)
-      item.verdict = channel::PendingBatch::Verdict::refused;
+    if (subset.awaits_subscriber && item.outcome != channel::PendingBatch::no_outcome)
+      pending.outcomes[item.outcome].members_missing = true;
+    // With AckMode::none, the publisher does not learn that the group may lack or have the message.
+    const bool is_in_doubt = error == errc::timed_out || error == errc::lost_root;
+    if (gives_verdict && !passes_gate)
+      item.verdict =
+          is_in_doubt && pending.ack == wire::AckMode::none ? Verdict::unknown : Verdict::refused;
     if (describes) {
       item.outcome = place;
       item.offset = offset;
@@ -485,8 +614,10 @@ void Distributor::completed(channel::PendingBatch& pending, const Subset& subset
     ++offset;
     if (!pending.tallies.empty() && error == errc{}) {
       channel::PendingBatch::Tally& tally = pending.tallies[index];
-      tally.sum += outcome.reach.members;
-      tally.largest = std::max(tally.largest, outcome.reach.members);
+      const std::uint64_t members =
+          outcome.reach.members - std::min<std::uint64_t>(outcome.reach.members, subset.strangers);
+      tally.sum += members;
+      tally.largest = std::max(tally.largest, members);
       tally.complete &= outcome.reach.complete;
     }
     // The gates or the deleted names finish this further copy.
@@ -509,12 +640,15 @@ void Distributor::completed(channel::PendingBatch& pending, const Subset& subset
     missed_.published().note_skipped(
         interest::hash_name(pending.creator, pending.items[*first].entry.name), pending.started);
   }
-  if (error == errc::no_such_group || lacks_members || outcome.only_stored || in_doubt)
-    note_absent_subscribers(pending, subset, outcome.only_stored || in_doubt, in_doubt);
+  const bool only_group_has_it = subset.gated && !is_group && error != errc{};
+  if (error == errc::no_such_group || lacks_members || only_group_has_it || outcome.only_stored ||
+      in_doubt)
+    note_absent_subscribers(pending, subset, in_doubt);
   if (error == errc::no_such_group && !says_something && subset.path == Path::both)
     missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));
   if (passes_gate)
     gates_.pass(name_of(pending, *first), pending, items, subset.path == Path::created_group);
+  if (gives_verdict) verdicts_.review(pending.creator, pending.items[*first].entry.name);
   if (skips_group) deleted_.add(name_of(pending, *first), pending, items);
   after_completion_();
 }
@@ -557,25 +691,24 @@ bool Distributor::note_stored(std::uint64_t name, const scribe::PublishOutcome& 
 }
 
 // Reports a loss to subscribers that the table lists but the message has not reached, as on one
-// side of a partition. Without `every_pattern`, only the subscribers of the subset's tree count.
+// side of a partition. Without `everybody`, only the subscribers of the subset's tree count.
 void Distributor::note_absent_subscribers(const channel::PendingBatch& pending,
-                                          const Subset& subset, bool every_pattern,
-                                          bool every_member) {
+                                          const Subset& subset, bool everybody) {
   const std::string_view name = pending.items[subset.items.front()].entry.name;
   if (subset.path == Path::both)
     missed_.skipped_members(interest::hash_name(pending.creator, name), pending.started);
   index_.match(pending.creator, name, matches_);
   for (const interest::Targets* targets : matches_) {
-    if (!every_pattern && (targets->subscribers.empty() || targets->tree().name != subset.tree))
+    if (!everybody && (targets->subscribers.empty() || targets->tree().name != subset.tree))
       continue;
     for (const interest::Entry* filter : targets->subscribers) {
-      const bool needed_tree = every_pattern || filter->kind != interest::FilterKind::route_only;
+      const bool needed_tree = everybody || filter->kind != interest::FilterKind::route_only;
       if (filter->since <= pending.started && !filter->is_away() && needed_tree)
         missed_.skipped(*filter);
     }
     for (const auto& queue : targets->queues())
       for (const interest::Entry* member : queue.members)
-        if (every_member) missed_.skipped(*member);
+        if (everybody) missed_.skipped(*member);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "overlay/delivery/deleted_names.hpp"
 #include "overlay/delivery/log_copies.hpp"
 #include "overlay/delivery/route_choice.hpp"
+#include "overlay/delivery/verdict_queues.hpp"
 #include "overlay/interest/missed_entries.hpp"
 
 namespace canopy::delivery {
@@ -29,6 +30,9 @@ class Distributor {
   // and `key` is ignored.
   void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                scribe::PublishCompletion done, const scribe::PublishTerms& terms);
+  // Sends the patterns their copy of a request to all members, whose id has this sequence.
+  void copy_request(const wire::GroupName& name, std::uint64_t sequence, Buffer body,
+                    scribe::TokenKey key);
   // Sends what is due and reports outcomes. The constructor's `after_completion` must call it.
   void flush();
 
@@ -58,12 +62,13 @@ class Distributor {
   struct Subset {
     Indices items;
     Path path = Path::filters;
-    bool gated = false;      // Queue members and logs wait for the group's verdict.
+    bool gated = false;      // The other copies wait for the group's verdict, or have done so.
     std::string tree = {};   // This names the pattern's tree, and is empty for a group.
     bool in_routes = false;  // The routes get copies too, so their subscribers ignore this one.
     const interest::Targets* targets = nullptr;  // This is valid only until the subset is sent.
     std::optional<std::uint64_t> diverted_from = {};  // This is for RouteChoice::completed().
     bool awaits_subscriber = false;  // The pattern's subscribers are away, and may resume.
+    std::size_t strangers = 0;       // So many peers in the tree have no right to these messages.
   };
   // Consecutive messages with one name, or with the same routes and nothing else. It says where
   // their entries in `direct_` and `taken_` end.
@@ -73,9 +78,18 @@ class Distributor {
     std::size_t taken_end = 0;
   };
 
+  channel::PendingBatch& add_batch(const wire::GroupName& name, std::uint64_t key,
+                                   wire::AckMode ack, Buffer body, scribe::PublishCompletion done,
+                                   const scribe::PublishTerms& terms);
+  void end_routing(channel::PendingBatch& pending);
   void route(channel::PendingBatch& pending);
   void route_to_one_queue(channel::PendingBatch& pending);
   void route_without_group(channel::PendingBatch& pending, const Indices& items);
+  void release(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end);
+  void send_to_pattern(channel::PendingBatch& pending, const Indices& items,
+                       const interest::Targets& targets);
+  void tell_withheld(const channel::PendingBatch& pending, std::uint32_t item,
+                     const interest::Targets& targets);
   void assign_ids(channel::PendingBatch& pending);
   void end_name_run(std::uint32_t end);
   void send_direct_copies(channel::PendingBatch& pending);
@@ -84,13 +98,14 @@ class Distributor {
   void find_destinations();
   void expect_members(channel::PendingBatch& pending, std::uint32_t item) const;
   void send_to_group(channel::PendingBatch& pending, std::string_view name, const Subset& subset);
+  std::size_t count_strangers(const interest::Targets& targets, const wire::AccessList* list) const;
   void send_to_tree(channel::PendingBatch& pending, const Subset& subset);
   void completed(channel::PendingBatch& pending, const Subset& subset,
                  const scribe::PublishOutcome& outcome, bool is_group);
   void stored(channel::PendingBatch& pending, std::span<const std::uint32_t> items,
               const scribe::PublishOutcome& outcome);
   void note_absent_subscribers(const channel::PendingBatch& pending, const Subset& subset,
-                               bool every_pattern, bool every_member);
+                               bool everybody);
   bool note_stored(std::uint64_t name, const scribe::PublishOutcome& outcome);
   void watch_progress(const channel::PendingBatch& pending);
   void retire(channel::PendingBatch& pending);
@@ -103,11 +118,15 @@ class Distributor {
   Dispatcher dispatcher_;
   const std::function<void()> after_completion_;
   LogCopies logs_;
+  VerdictQueues verdicts_{std::bind_front(&Distributor::release, this)};
   AccessGates gates_{host_,
                      index_,
                      dispatcher_,
                      touched_,
-                     [this](const auto& pending) { watch_progress(pending); },
+                     [this](const auto& name, const auto& pending) {
+                       verdicts_.review(name.creator, name.name);
+                       watch_progress(pending);
+                     },
                      after_completion_};
   DeletedNames deleted_{host_, index_, gates_,
                         std::bind_front(&Distributor::route_without_group, this)};

@@ -63,7 +63,7 @@ void LogCopies::send_next(const wire::GroupName& log, const std::string& token_k
     const std::uint32_t index = waiting.items[waiting.next];
     const channel::PendingBatch::Item& item = pending.items[index];
     if (item.verdict == channel::PendingBatch::Verdict::awaited) break;
-    if (is_broken || item.verdict == channel::PendingBatch::Verdict::refused ||
+    if (is_broken || item.verdict != channel::PendingBatch::Verdict::allowed ||
         !pending.admits(index, token_key)) {
       pending.finish(index, is_broken ? errc::chain_broken : errc::no_such_group, false);
       pending.touch(touched_);

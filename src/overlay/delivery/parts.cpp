@@ -132,15 +132,27 @@ void Parts::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMod
   replicator_.when_loaded([=, this] { publish(name, key, ack, body, done, terms); });
 }
 
+void Parts::copy_request(const wire::GroupName& name, std::uint64_t sequence, const Buffer& body,
+                         const scribe::TokenKey& key) {
+  replicator_.when_loaded([=, this] {
+    distributor_.copy_request(name, sequence, body, key);
+    flush();
+  });
+}
+
 // --- Subscriptions ---
 
 boost::system::error_code Parts::admit_filter(std::string_view text) {
-  if (interest::has_room_for_filter(index_->filters() - index_->literal_routes(),
+  if (table_.is_usable() &&
+      interest::has_room_for_filter(index_->filters() - index_->literal_routes(),
                                     advertiser_.filters(), interest::is_inbox(text)))
     return {};
   ++filters_refused_;
-  return explained(errc::limit, ErrorCause::table_full,
-                   "the cluster has 200,000 patterns and queue members: use fewer, wider patterns");
+  return explained(
+      errc::limit, ErrorCause::table_full,
+      table_.is_usable()
+          ? "the cluster has 200,000 patterns and queue members: use fewer, wider patterns"
+          : "the interest table is full");
 }
 
 // Every peer learns of each route, which a large ring cannot afford for every name.
@@ -174,7 +186,7 @@ void Parts::remove_filter(std::uint64_t id) {
 bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
                            Duration uncertainty) const {
   const interest::Targets* targets = index_->find(pattern, false);
-  if (!targets || index_->state() != interest::Index::State::current) return false;
+  if (!targets || !replicator_.is_loaded()) return false;
   return std::ranges::any_of(targets->subscribers, [&](const interest::Entry* entry) {
     // The entries of other peers seem younger by their time in transit. This peer's own need only
     // allow for cursors, which count whole milliseconds.
@@ -214,20 +226,14 @@ bool Parts::add_member(const Id& group, const wire::GroupName& name, bool counte
 void Parts::group_changed(const wire::GroupName& name, bool restricted,
                           interest::Advertiser::Done done) {
   replicator_.when_loaded([=, this, done = std::move(done)] {
-    const auto rematch = [=, this] { matcher().group_changed(name, done); };
     const bool is_unmatched = advertiser_.add_definition(name, restricted);
-    if (!is_unmatched) {
-      changes_.when_confirmed(rematch);
-    } else if (index_->state() == interest::Index::State::current) {
-      done();  // A filter that matches the name later makes publishers announce it again.
-    } else {
-      rematch();
-    }
+    if (is_unmatched) return done();
+    changes_.when_confirmed(done);
   });
 }
 
 // A publisher that was cut off when the access list was made has not heard of it, and may send the
-// group's messages to patterns. They are dropped here once the list is a heartbeat old.
+// group's messages without a stamp. They are dropped here once the list is a heartbeat old.
 bool Parts::is_restricted(std::uint64_t name_hash) const {
   const interest::NameCounts* counts =
       index_->has_restricted_names() ? index_->find_name(name_hash) : nullptr;
@@ -246,17 +252,17 @@ bool Parts::receive(const wire::UniformBatch& messages, std::uint64_t creator_ha
   return true;
 }
 
-wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& batch,
-                           std::uint64_t creator_hash, bool is_live) {
+Parts::Received Parts::receive(const wire::MessageId& publisher, const wire::Batch& batch,
+                               const Recipient& recipient, Arrival arrival) {
   const MonoTime now = host_.env.now();
   wire::MessageId id = publisher;
   bool whole = true;
   const auto note = [&](const wire::NamedEntry& entry) {
-    const std::uint64_t hash = interest::hash_text(entry.name, creator_hash);
+    const std::uint64_t hash = interest::hash_text(entry.name, recipient.creator_hash);
     id.sequence = entry.number;
     if (is_restricted(hash)) {
       whole = false;
-    } else if (is_live) {
+    } else if (arrival != Arrival::replayed && !Stamp::is_on(entry.content)) {
       last_.names().record(hash, id, entry.content, now);
     }
   };
@@ -264,20 +270,57 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
   wire::NamedEntry latest;
   for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
     const std::string_view bytes = reader.next();
-    if (!wire::NamedEntry::is_valid(bytes)) return {};
+    if (!wire::NamedEntry::is_valid(bytes)) return {{}, batch.count};
     const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
+    if (Stamp::is_on(entry.content)) whole = false;
     if (!latest.name.empty() && latest.name != entry.name) note(latest);
     latest = entry;
   }
   note(latest);
-  if (whole) return batch;
-  ++missed_reports_;
+  return whole ? Received{batch} : select(batch, recipient, arrival);
+}
+
+// Returns the messages to which the recipient has a right. Those whose stamp does not admit it are
+// no loss. A message that has waited must not outlive its group or its access list.
+Parts::Received Parts::select(const wire::Batch& batch, const Recipient& recipient,
+                              Arrival arrival) {
   wire::BatchWriter allowed;
+  std::uint64_t dropped = 0;
+  bool has_withheld = false;
+  wire::GroupName name{{}, recipient.creator};
+  const interest::NameRecord* record = nullptr;
+  const auto is_outdated = [&](const Stamp& stamp, std::string_view of) {
+    if (name.name != of) {  // Finding a record takes a cryptographic hash.
+      name.name = of;
+      record = names_.find(name);
+    }
+    return stamp.is_outdated(record);
+  };
   for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
     const wire::NamedEntry entry = wire::NamedEntry::parse(reader.next());
-    if (!is_restricted(interest::hash_text(entry.name, creator_hash))) entry.append_to(allowed);
+    if (!Stamp::is_on(entry.content)) {
+      if (is_restricted(interest::hash_text(entry.name, recipient.creator_hash))) {
+        ++dropped;
+      } else {
+        entry.append_to(allowed);
+      }
+      continue;
+    }
+    const std::optional<Stamp> stamp = Stamp::parse(entry.content);
+    if (stamp && !stamp->admits(recipient)) continue;
+    if (stamp && stamp->content.empty()) {
+      has_withheld = true;
+    } else if (!stamp || (arrival != Arrival::live && is_outdated(*stamp, entry.name))) {
+      ++dropped;
+    } else {
+      wire::NamedEntry{entry.number, entry.name, stamp->content}.append_to(allowed);
+    }
   }
-  return allowed.count() == 0 ? wire::Batch{} : allowed.finish();
+  Received received{allowed.count() == 0 ? wire::Batch{} : allowed.finish()};
+  if (dropped == 0 && !has_withheld) return received;
+  ++missed_reports_;
+  received.lost = has_withheld ? 0 : dropped;
+  return received;
 }
 
 // The limits have a margin, because other peers' tables may differ by a few routes, and because
@@ -298,58 +341,15 @@ bool Parts::is_route_in_use(std::uint64_t id, MonoTime diverted_at) const {
 
 // --- Events ---
 
-bool Parts::has_patterns_in(interest::Scope scope) const {
-  return std::ranges::any_of(matches_, [&](const interest::Targets* targets) {
-    return !targets->subscribers.empty() &&
-           targets->starts_with_wildcard == (scope == interest::Scope::all_names);
-  });
-}
-
-bool Parts::has_patterns(const wire::GroupName& name) {
-  if (index_->filters() == 0 || index_->hides(name.creator, name.name)) return false;
-  index_->match(name.creator, name.name, matches_);
-  return has_patterns_in(interest::Scope::first_segment) ||
-         has_patterns_in(interest::Scope::all_names);
-}
-
-void Parts::published_at_root(const Id& group, const wire::GroupName& name) {
-  if (!has_patterns(name)) return;
-  for (const interest::Scope scope : {interest::Scope::first_segment, interest::Scope::all_names})
-    if (has_patterns_in(scope)) directories_.published_at_root(group, name, scope);
-}
-
-bool Parts::ready_to_publish(const Id& group, const wire::GroupName& name) {
-  const bool bypassed = index_->state() != interest::Index::State::current;
-  if ((!bypassed && index_->filters() == 0) || scribe::is_internal(name)) return true;
-  if (index_->hides(name.creator, name.name)) return true;
-  index_->match(name.creator, name.name, matches_);
-  const bool narrow = bypassed || has_patterns_in(interest::Scope::first_segment);
-  const bool wide = has_patterns_in(interest::Scope::all_names);
-  // Both directories are asked even if the first is not ready, so that they announce in parallel.
-  bool ready = true;
-  if (narrow) ready &= directories_.ready_to_publish(group, name, interest::Scope::first_segment);
-  if (wide) ready &= directories_.ready_to_publish(group, name, interest::Scope::all_names);
-  return ready;
-}
-
 bool Parts::on_multicast(const wire::Multicast& message) {
-  if (!replicator_.on_multicast(message))
-    return carried_.on_multicast(message) || directories_.on_multicast(message);
+  if (!replicator_.on_multicast(message)) return carried_.on_multicast(message);
   flush();  // The update may have caused reports to this peer's own subscribers.
   return true;
 }
 
-void Parts::on_lost(const Id& group, LossCause cause) {
+void Parts::on_lost(const Id& group) {
   replicator_.on_lost(group);
   if (group == replicator_.group()) missed_.on_table_lost();
-  // Directories announce only the groups that patterns must join, so a loss in a directory matters
-  // only if there can be such groups.
-  directories_.on_lost(group, cause, index_->has_created_names() || !index_->uses_routes());
-}
-
-void Parts::on_detached(const Id& group, boost::system::error_code reason) {
-  replicator_.on_detached(group);
-  directories_.on_detached(group, reason);
 }
 
 void Parts::on_data(PeerRef from, const wire::InterestData& data) {
@@ -429,7 +429,6 @@ void Parts::tick() {
   replicator_.tick();
   advertiser_.tick();
   rounds_.tick();
-  directories_.tick();
   receiver_.tick();
   carried_.tick();
   distributor_.tick();
@@ -440,15 +439,11 @@ void Parts::tick() {
 }
 
 void Parts::add_counters(const CounterSink& add) const {
-  add(directories_.requests(),
-      {"pattern.announcements", "Requests that announced groups to pattern subscribers."});
-  add(directories_.timeouts(),
-      {"pattern.announcement_timeouts", "Announcements that were not answered in time."});
   add(filters_refused_,
       {"pattern.filters_refused", "Patterns and queue members refused at the cluster's limit.",
        warns("limit", "patterns or queue members were refused at the cluster's limit",
              "Replace many narrow patterns by fewer wide ones.")});
-  add(missed_reports_ + directories_.missed_reports(),
+  add(missed_reports_,
       {"pattern.missed_reports", "Times that a publisher may have passed a subscriber by.",
        warns("loss", "publishers may have passed subscribers by", remedies::path)});
   add(names_.size(), {"pattern.created_names", "Created or deleted names that this peer remembers.",
@@ -458,9 +453,9 @@ void Parts::add_counters(const CounterSink& add) const {
        as_gauge("pattern_table_filters")});
   add(table_.names(), {"pattern.table_names", "Entries for groups in the interest table.",
                        as_gauge("pattern_table_names")});
-  add(index_->state() == interest::Index::State::current ? 0U : 1U,
-      {"pattern.table_bypassed", "1 while patterns need a group for each name.",
-       as_gauge("pattern_table_bypassed")});
+  add(table_.is_usable() ? 0U : 1U,
+      {"pattern.table_full", "1 while the interest table is full, and new patterns are refused.",
+       as_gauge("pattern_table_full")});
   add(distributor_.dispatcher().reassigned(),
       {"pattern.messages_reassigned", "Messages that a queue member did not take at first."});
   add(handbacks_.handed_back(),

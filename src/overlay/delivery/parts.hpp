@@ -10,7 +10,7 @@
 #include "overlay/delivery/distributor.hpp"
 #include "overlay/delivery/handbacks.hpp"
 #include "overlay/delivery/last_search.hpp"
-#include "overlay/interest/directory/directories.hpp"
+#include "overlay/delivery/stamp.hpp"
 #include "overlay/interest/replicator.hpp"
 
 namespace canopy::delivery {
@@ -40,6 +40,9 @@ class Parts {
   // As Distributor::publish. `done` may be called within the call.
   void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                scribe::PublishCompletion done, const scribe::PublishTerms& terms);
+  // As Distributor::copy_request.
+  void copy_request(const wire::GroupName& name, std::uint64_t sequence, const Buffer& body,
+                    const scribe::TokenKey& key);
 
   // --- Subscriptions ---
 
@@ -108,16 +111,29 @@ class Parts {
   }
   // Whether the root still let publishers bypass it well after a member with positions had joined.
   bool was_waived_despite(const wire::GroupName& name, MonoTime joined_at) const;
-  // Calls `done` when publishers and patterns know of a new group or access list.
+  // Calls `done` when publishers know of a new group or access list.
   void group_changed(const wire::GroupName& name, bool restricted, interest::Advertiser::Done done);
   void introduce_log(const wire::GroupName& name, const Buffer& subjects,
                      interest::Advertiser::Done done) {
     advertiser_.introduce_log(name, subjects, std::move(done));
   }
-  // Checks a named batch from a pattern's tree or a route, and returns the messages to deliver. If
-  // the batch is live, its messages are also remembered as the last ones of their names.
-  wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
-                      std::uint64_t creator_hash, bool is_live = true);
+  Recipient recipient_of(const interest::Filter& filter) const {
+    return {filter, host_.env.peers().id(host_.self())};
+  }
+  enum class Arrival : std::uint8_t {
+    live,
+    recovered,  // A tree's repair has delayed the batch.
+    replayed,   // The batch is for a subscriber that resumes.
+  };
+  struct Received {
+    wire::Batch batch;  // These messages are to be delivered. They have no stamps.
+    // It is set if a loss is to be reported. A count of 0 is unknown.
+    std::optional<std::uint64_t> lost = {};
+  };
+  // Checks a named batch from a pattern's tree or a route. The messages of names that nobody has
+  // created are also remembered as their last ones, unless they are replayed.
+  Received receive(const wire::MessageId& publisher, const wire::Batch& batch,
+                   const Recipient& recipient, Arrival arrival);
   // The same for live messages with one name. Returns whether they are to be delivered.
   bool receive(const wire::UniformBatch& messages, std::uint64_t creator_hash);
   // Whether all publishers have been sending along this peer's route, and not through its tree.
@@ -137,7 +153,6 @@ class Parts {
   }
   std::size_t kept_copies() const { return distributor_.dispatcher().channels().kept_copies(); }
   const interest::Index& index() const noexcept { return *index_; }
-  interest::Matcher& matcher() noexcept { return directories_.matcher(); }
   Handbacks& handbacks() noexcept { return handbacks_; }
   interest::NameRecords& names() noexcept { return names_; }
   bool is_loaded() const noexcept { return replicator_.is_loaded(); }
@@ -145,17 +160,12 @@ class Parts {
   // --- scribe::Events, and the transport ---
 
   channel::Carrier& carrier() noexcept { return distributor_.dispatcher().channels().carrier(); }
-  bool ready_to_publish(const Id& group, const wire::GroupName& name);
-  bool has_patterns(const wire::GroupName& name);
-  void published_at_root(const Id& group, const wire::GroupName& name);
-  void announce_again(const Id& group) { directories_.announce_again(group); }
   bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }
   bool defers_ack(const wire::Multicast& message) const { return replicator_.defers_ack(message); }
   // Returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
-  void on_lost(const Id& group, LossCause cause);
-  void on_doubted(const Id& group, LossCause cause) { directories_.on_lost(group, cause, false); }
-  void on_detached(const Id& group, boost::system::error_code reason);
+  void on_lost(const Id& group);
+  void on_detached(const Id& group) { replicator_.on_detached(group); }
   void on_data(PeerRef from, const wire::InterestData& data);
   void loan_unaccounted(const wire::GroupName& name) {
     missed_.published().note_skipped(interest::hash_name(name.creator, name.name), host_.env.now());
@@ -175,9 +185,9 @@ class Parts {
   interest::Replicator::Hooks replicator_hooks();
   void on_table_news(const interest::Table::News& news, bool heard);
   bool is_restricted(std::uint64_t name_hash) const;
+  Received select(const wire::Batch& batch, const Recipient& recipient, Arrival arrival);
   void on_digest();
   void handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
-  bool has_patterns_in(interest::Scope scope) const;  // It looks at `matches_`.
   void flush();
   void on_missed(PeerRef from, const interest::pb::Missed& missed);
   void report_missed(const Id& group);
@@ -206,7 +216,6 @@ class Parts {
   channel::CarriedFrames carried_{host_, receiver_};
   Handbacks handbacks_{host_, handback_hooks()};
   LastSearch last_{host_, *index_, notices_, sender()};
-  interest::Directories directories_{host_.config, host_.scribe, host_.env};
 
   std::deque<std::pair<interest::pb::Frame, Buffer>> to_self_;
   std::size_t held_bytes_ = 0;  // This is the size of the publishes that wait for the table.
@@ -216,7 +225,6 @@ class Parts {
   std::size_t urgent_bytes_left_ = 0;  // A departing peer may send this much more as urgent.
   bool flushing_ = false;
   bool flush_again_ = false;
-  interest::Matches matches_;
 };
 
 }  // namespace canopy::delivery

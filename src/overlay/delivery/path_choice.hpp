@@ -14,7 +14,7 @@ inline constexpr std::size_t route_peers_max = 64;
 enum class Path : std::uint8_t {
   filters,       // Only the matching routes, patterns, queue groups and logs get copies.
   both,          // Those get copies, and so does the group of the name.
-  group,         // The message goes to the group, which pattern subscribers join as members.
+  group,         // The message goes to the group, and the others get copies after its verdict.
   created_group  // The same applies, and the table knows that the group was created.
 };
 

@@ -149,7 +149,6 @@ class Targets {
   std::uint64_t hash = 0;  // This is hash_name() of the text, plus 1 for a pattern.
   std::uint32_t route_only_count : 30 = 0;  // This many routes are FilterKind::route_only.
   bool literal : 1 = false;
-  bool starts_with_wildcard : 1 = false;
 
   wire::GroupName name() const;
   // The group that carries a pattern's messages. Only the overlay's thread may call this.

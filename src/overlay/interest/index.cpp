@@ -87,8 +87,6 @@ bool Index::add(const Filter& filter, Entry& entry) {
     targets.node_ = node;
     targets.literal = filter.literal;
     targets.hash = hash_name(creator, text) + (filter.literal ? 0 : 1);
-    targets.starts_with_wildcard =
-        !filter.literal && (text == "*" || text == ">" || text.starts_with("*."));
   }
   entry.assign(filter);
   entry.targets_ = &targets;

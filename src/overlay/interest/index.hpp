@@ -117,9 +117,11 @@ class Index {
   bool is_protected(std::string_view creator, std::string_view name) const;
 
   enum class State : std::uint8_t {
-    loading,   // The table has not arrived yet, and publishes wait.
-    bypassed,  // Every message goes to its name's group, which patterns find through directories.
-    current,   // Publishers rely on the table.
+    loading,  // The table has not arrived yet, and publishes wait.
+    // Every message goes to its name's root first, because the table may lack a created group, or
+    // because only the root knows whether the name may be used.
+    guarded,
+    current,  // The table has every group that publishers must not skip.
   };
   void set_state(State state);
   State state() const noexcept { return state_; }

@@ -101,6 +101,7 @@ void MissedEntries::review_filters(const Table::News& news) {
     reports_[filter.owner].filters.insert(filter.id);
     note_late_filter(filter);
   }
+  for (const std::uint64_t id : news.omitted_filters) reports_[news.owner].filters.insert(id);
   for (const Filter& filter : news.unseen_filters)
     if (published_.matching(filter) >= host_.env.now() - skipped_lifetime) note_late_filter(filter);
 }

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "overlay/interest/directory/directory.hpp"
-
 namespace canopy::interest {
 namespace {
 
@@ -66,7 +64,8 @@ PublishedNames::Time PublishedNames::matching(const Filter& filter) const {
   const Time by_prefix = by_prefix_[prefix_of(text)];
   if (filter.literal && !is_any_inbox(text))
     return std::min(by_prefix, times_of(hash_name(creator, text)).published);
-  return scope_of(text) == Scope::all_names ? std::ranges::max(by_prefix_) : by_prefix;
+  const bool starts_with_wildcard = text == ">" || text == "*" || text.starts_with("*.");
+  return starts_with_wildcard ? std::ranges::max(by_prefix_) : by_prefix;
 }
 
 }  // namespace canopy::interest

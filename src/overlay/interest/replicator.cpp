@@ -15,11 +15,14 @@ constexpr unsigned fetch_attempts = 8;
 // Under overload, only one in this many differing digests leads to a comparison with the parent.
 constexpr unsigned skipped_digests_max = 3;
 constexpr int overtaken_wait = 2;  // A missing change has this many heartbeats to arrive by itself.
+// A publisher without the table skips patterns, which are told of that loss when it arrives.
+constexpr int loading_heartbeats_max = 10;
 
 }  // namespace
 
 void Replicator::start() {
-  hold_until_ =
+  hold_until_ = host_.env.now() + loading_heartbeats_max * host_.heartbeat();
+  announce_at_ =
       host_.env.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
   join();
   update_state();
@@ -80,13 +83,18 @@ void Replicator::update_state() {
   // Only a root can apply its limits on publish rates.
   const bool forbids_routes = host_.scribe.access_control().limits_rates();
   changes_.set_forbids_routes(forbids_routes);
-  if (!loaded_ && !departed_ && host_.env.now() < hold_until_) return;
-  const bool was_holding = hold_until_ != MonoTime{};
+  const auto waits_until = [this](MonoTime limit) {
+    return !loaded_ && !departed_ && host_.env.now() < limit;
+  };
+  if (waits_until(announce_at_)) return;
+  const bool was_silent = announce_at_ != MonoTime{};
+  announce_at_ = {};
+  if (was_silent && !departed_) advertiser_.start();
+  if (waits_until(hold_until_)) return;
   hold_until_ = {};
-  if (was_holding && !departed_) advertiser_.start();
   // With a limit on creators, only the root can say whether a name may be used.
   const bool usable = loaded_ && table_.is_usable() && !host_.config.creators;
-  index_.set_state(usable ? State::current : State::bypassed);
+  index_.set_state(usable ? State::current : State::guarded);
   if (const bool uses = usable && table_.allows_routes() && !forbids_routes;
       uses != index_.uses_routes()) {
     index_.set_uses_routes(uses);
@@ -351,6 +359,7 @@ void Replicator::tick() {
   if (!departed_) liveness_.tick();
   update_state();
   host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, awake_at_, refresh_until_,
+                              announce_at_ > now ? announce_at_ : never,
                               hold_until_ > now ? hold_until_ : never}));
 }
 

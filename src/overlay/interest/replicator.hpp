@@ -32,7 +32,8 @@ class Replicator {
 
   // Call it once the peer is active in the ring.
   void start();
-  // Calls `task` when the table is loaded, or after a heartbeat at most; possibly within the call.
+  // Calls `task` when the table is loaded, or after ten heartbeats at most. That may be
+  // within the call.
   void when_loaded(std::function<void()> task);
   // Whether publishes must wait for the table. They also wait after this process has been paused,
   // because routes would otherwise bypass a group that was created meanwhile. This call may start
@@ -84,8 +85,9 @@ class Replicator {
 
   bool loaded_ = false;
   bool departed_ = false;
-  // Publishes and this peer's own entries wait for the table until then. It is `never` before
-  // start(), and zero once that first wait has ended.
+  // These say until when this peer's own entries, and its publishes and joins, wait for the table.
+  // Each is `never` before start(), and zero once its wait has ended.
+  MonoTime announce_at_ = never;
   MonoTime hold_until_ = never;
   std::deque<std::function<void()>> held_;         // These are the tasks of when_loaded().
   std::map<PeerRef, pb::Fetch> deferred_fetches_;  // These wait until the table is loaded.

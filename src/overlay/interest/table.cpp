@@ -185,6 +185,7 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
       old && old->kind == FilterKind::route_only && kind != FilterKind::route_only;
   if (!advances && !becomes_provisional && !joins_tree) return;
   if (is_new && !has_room_for(kind)) {
+    news.omitted_filters.push_back(entry.id());
     set_truncated(owner, true);
     return;
   }
@@ -215,8 +216,8 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
     news.unseen_filters.push_back(filter);
 }
 
-// A publisher that bypasses the table still finds patterns, but not the subjects of logs, so those
-// get twice the room. Routes of single names have room of their own.
+// A pattern that is left out gets a loss report, but a log must miss nothing, so its subjects get
+// twice the room. Routes of single names have room of their own.
 bool Table::has_room_for(FilterKind kind) const noexcept {
   const std::size_t used =
       index_.filters() - std::min(index_.literal_routes(), 2 * literal_routes_max);

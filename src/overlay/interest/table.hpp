@@ -11,7 +11,7 @@
 
 namespace canopy::interest {
 
-// Publishers bypass the table while it would exceed either limit.
+// The table leaves out entries beyond either limit, and is then full (Table::is_usable).
 inline constexpr std::size_t table_filters_max = 400'000;
 inline constexpr std::size_t table_names_max = 2'000'000;
 // Routes of single names have room of their own. Further subscriptions use their groups' trees.
@@ -45,6 +45,7 @@ class Table {
     std::vector<Filter> late_filters = {};
     // The subscribers of these are away already, and this peer never saw their active filters.
     std::vector<Filter> unseen_filters = {};
+    std::vector<std::uint64_t> omitted_filters = {};  // The table had no room for these.
     // These memberships came late too. Each has the time at which it began.
     std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};
     // The owner has stopped waiting for this version, which it sent at that time. The two fields

@@ -272,7 +272,7 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
       const scribe::StateCompletion finish =
           after_storing(after_confirming(name, Effect::sets_list, tells(done)));
       node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
-                                after_rematching(name, to_wire(access), finish));
+                                after_announcing(name, to_wire(access), finish));
     };
     restricts_use(access) ? confirmer_.require_storage(name, GroupMode::best_effort, change)
                           : change({});
@@ -322,7 +322,7 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
     // async_create(group, {}, token) passes the mode 0.
     const GroupMode mode = std::max(options.mode, GroupMode::best_effort);
     node_.scribe().create(name, static_cast<wire::GroupMode>(mode), access,
-                          token_key(options.token), after_rematching(name, access, defined),
+                          token_key(options.token), after_announcing(name, access, defined),
                           options.flow == FlowPolicy::drop, log);
   };
   if (offline_.is_offline()) return done(errc::unreachable, {});

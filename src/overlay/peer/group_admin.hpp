@@ -41,10 +41,10 @@ class GroupAdmin {
   void begin_deletion(const wire::GroupName& name, const std::string& secret,
                       const std::shared_ptr<Promise<>>& done);
 
-  // Wraps the completion of a change to a group, so that publishers and patterns know of the change
-  // before the caller does. An offline node cannot confirm a change (offline_hold.hpp).
+  // Wraps the completion of a change to a group, so that publishers know of the change before the
+  // caller does. An offline node cannot confirm a change (offline_hold.hpp).
   template <class Done>
-  auto after_rematching(const wire::GroupName& name, const wire::AccessRef& access, Done done) {
+  auto after_announcing(const wire::GroupName& name, const wire::AccessRef& access, Done done) {
     return [this, name, restricted = scribe::restricts_joining(access), done](
                boost::system::error_code error, const auto&... results) {
       if (error && error != errc::unconfirmed) return done(error, results...);

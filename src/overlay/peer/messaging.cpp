@@ -233,7 +233,7 @@ void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t
 void Messaging::request(const GroupName& group, const Payload& payload,
                         const RequestOptions& options, const std::shared_ptr<wire::MessageId>& id,
                         const std::shared_ptr<Promise<RequestResult>>& done) {
-  wire::GroupName name = node_.full_name(group);
+  const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || node_.refuse_closed(done, name)) return;
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
   if (!body) return done->fail(body.error());
@@ -249,8 +249,10 @@ void Messaging::request(const GroupName& group, const Payload& payload,
   const auto finish = [this](auto& operation, const scribe::RequestOutcome& outcome) {
     operation.complete(outcome.error, result_of(outcome));
   };
-  RequestRun::Request request{std::move(name), std::move(*body), terms, id, done};
+  RequestRun::Request request{name, *body, terms, id, done};
   std::make_shared<RequestRun>(node_, std::move(request), finish)->start();
+  if (terms.to_all && id->sequence != 0 && is_application_group(name))
+    interest_.copy_request(name, id->sequence, *body, terms.key);
   node_.after_input();
 }
 

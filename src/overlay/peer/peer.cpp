@@ -276,7 +276,7 @@ void Peer::multicast(const wire::Multicast& message) {
 
 void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
   memberships_.lost(group, count, cause);
-  interest_.on_lost(group, cause);
+  interest_.on_lost(group);
 }
 
 void Peer::gateway_data(PeerRef from, const wire::GatewayData& data) {
@@ -331,7 +331,7 @@ void Peer::presence(const Id& group, const scribe::Presence& presence) {
 void Peer::detached(const Id& group, boost::system::error_code reason) {
   memberships_.detached(group, reason);
   durable_.server.on_detached(group);
-  interest_.on_detached(group, reason);
+  interest_.on_detached(group);
 }
 
 void Peer::root_state_lost(const wire::GroupName& group, const std::string& what) {

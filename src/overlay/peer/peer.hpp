@@ -76,13 +76,6 @@ class Peer final : private scribe::Events {
   void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at) override {
     memberships_.fetched(group, page, made_at);
   }
-  bool has_patterns(const wire::GroupName& name) override { return interest_.has_patterns(name); }
-  void published_at_root(const Id& group, const wire::GroupName& name) override {
-    interest_.published_at_root(group, name);
-  }
-  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
-    return interest_.ready_to_publish(group, name);
-  }
   void loan_unaccounted(const wire::GroupName& name) override { interest_.loan_unaccounted(name); }
   void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
   bool is_log_subject(const wire::GroupName& name) override {
@@ -92,7 +85,6 @@ class Peer final : private scribe::Events {
     interest_.on_data(from, data);
   }
   void gateway_data(PeerRef from, const wire::GatewayData& data) override;
-  void became_joinable(const Id& group) override { interest_.announce_again(group); }
   bool allows_loans() override { return interest_.index().uses_routes(); }
   scribe::LoanCarrier* carrier() override { return &interest_.carrier(); }
   bool expects_loans() override { return true; }

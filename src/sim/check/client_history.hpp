@@ -41,6 +41,7 @@ struct SentRecord {
   bool may_repeat = false;  // its client has lost the daemon that had it, and has said so
   boost::system::error_code error = {};
   bool says_no_subscribers = false;
+  std::uint64_t members = 0;                // that it has reached, with Ack::members
   std::uint64_t stored_at = 0;              // its position in a log
   std::vector<NodeIndex> answered_by = {};  // the root, the member that took it, or the responders
 

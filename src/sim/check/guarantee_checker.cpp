@@ -152,11 +152,6 @@ class GuaranteeChecker {
            sent.sent_at < one.ended_at && matches(one, sent) && is_admitted(one, sent.name);
   }
 
-  // delivery.md, Patterns: peers that may not join a restricted group can delay one that may.
-  bool may_join_late(const SubscriberRecord& one, const std::string& name) const {
-    return one.name != name && pattern_matches(one.name, name) && !group(name).admitted.empty();
-  }
-
   // --- The rule ---
 
   void check_delivery(const SubscriberRecord& one) {
@@ -206,8 +201,7 @@ class GuaranteeChecker {
     return std::ranges::any_of(reports, [&](const LossRecord& report) {
       return report.count == 0 && report.at >= sent.sent_at &&
              (has_failure(sent.sent_at, lags ? report.at : due(sent)) ||
-              (report.cause == LossCause::not_subscribed && one.has_resumed) ||
-              may_join_late(one, sent.name));
+              (report.cause == LossCause::not_subscribed && one.has_resumed));
     });
   }
 
@@ -398,12 +392,8 @@ class GuaranteeChecker {
     if (one.is_client && !one.queue_group.empty() && loss.count != 0 && one.ended_at <= loss.at)
       return true;
     // Its own peer has stopped before it had caught up, or has discarded its work.
-    if (has(FaultKind::stop, one.asked_at, loss.at,
-            one.has_resumed && one.is_slow ? no_node : one.node))
-      return true;
-    return loss.count == 0 && std::ranges::any_of(history_.groups, [&](const auto& created) {
-             return may_join_late(one, created.first);
-           });
+    return has(FaultKind::stop, one.asked_at, loss.at,
+               one.has_resumed && one.is_slow ? no_node : one.node);
   }
 
   void check_received(const SubscriberRecord& one) {
@@ -435,8 +425,7 @@ class GuaranteeChecker {
       return sent.sent_at <= joined_at && joined_at <= due(sent);
     };
     if (one.name != sent.name && std::ranges::any_of(one.late_returns, precedes)) return false;
-    const bool in_pattern_tree = one.name != sent.name && !history_.groups.contains(sent.name);
-    if (in_pattern_tree || group(sent.name).mode == GroupMode::ordered) return true;
+    if (one.name != sent.name || group(sent.name).mode == GroupMode::ordered) return true;
     return history_.trees_keep_shape &&
            !has_fault(sent.sent_at - failure_aftermath, due(sent), [](auto&) { return true; });
   }
@@ -457,7 +446,7 @@ class GuaranteeChecker {
       if (before > received.number &&
           !(sent.error && goes_down(sent.node, sent.sent_at, history_.sent[before].sent_at)))
         find(one, "got a later message before " + describe(sent));
-      if (group(sent.name).mode != GroupMode::ordered) continue;
+      if (group(sent.name).mode != GroupMode::ordered || one.name != sent.name) continue;
       if (received.position.epoch == 0 && sent.sent_at < group(sent.name).created_at) continue;
       const std::pair position(received.position.epoch, received.position.sequence);
       if (std::exchange(reached[sent.name], position) >= position || !agrees(sent.name, received))

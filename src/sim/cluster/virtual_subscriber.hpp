@@ -13,6 +13,7 @@ class VirtualSubscriber final : public RecordedSubscriber {
 
   bool is_reading() const { return session_ && record_.ended_at == never; }
   bool can_resume() const;
+  const std::string& cursor() const { return cursor_; }  // It is that of the latest leave().
 
   // These three need is_reading().
   void leave();

@@ -35,7 +35,7 @@ class SharedWork : public testing::Test {
     net.config.scribe.pending_bytes_max = jobs_max * job_bytes / 4;
     net.build(4);
     for (scribe::test::Box* box : net.live()) peers.emplace_back(*box);
-    net.run_for(3s);
+    net.run_for(6s);  // Peers that start together take seconds to find that nobody has a table.
   }
 
   CountingWorker& join(std::size_t at, const std::string& identity) {

@@ -55,11 +55,11 @@ TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
        .routes = 3,
        .flags = waived,
        .counts_members = true},
-      {.what = "the table is bypassed",
+      {.what = "roots check every name",
        .path = group,
        .reason = needs_positions,
        .has_pattern = true,
-       .state = State::bypassed},
+       .state = State::guarded},
       {.what = "an inbox", .path = filters, .reason = unknown, .name = "_INBOX.a"},
       {.what = "a long name", .path = filters, .reason = unknown, .name = std::string(256, 'x')}};
   for (const PathCase& one : cases) {

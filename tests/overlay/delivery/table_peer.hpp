@@ -19,8 +19,8 @@ struct TablePeer final : scribe::test::UpperLayer {
   bool defers_ack(const wire::Multicast& message) override {
     return !ignores(message) && peer.defers_ack(message);
   }
-  void lost(const Id& group, std::uint64_t /*count*/, LossCause cause) override {
-    peer.on_lost(group, cause);
+  void lost(const Id& group, std::uint64_t /*count*/, LossCause /*cause*/) override {
+    peer.on_lost(group);
   }
   bool anycast(const wire::Anycast& /*message*/) override { return false; }
   void detached(const Id& /*group*/, boost::system::error_code /*reason*/) override {}

@@ -1,9 +1,12 @@
+#include <algorithm>
+#include <string>
+#include <vector>
+
 #include <gtest/gtest.h>
 
 #include <canopy/pattern.hpp>
 
 #include "base/random.hpp"
-#include "overlay/interest/directory/directory.hpp"
 
 namespace canopy::interest {
 namespace {
@@ -47,23 +50,6 @@ TEST(PatternSyntax, MatchingAgreesWithAComparisonOfSegmentLists) {
     ASSERT_EQ(pattern_matches(text(wanted), text(name)), starts && name.size() == wanted.size());
     ASSERT_EQ(pattern_matches(text(wanted) + ".>", text(name)),
               starts && name.size() > wanted.size());
-  }
-}
-
-TEST(PatternAnnouncements, RoundTripAndSurviveDamage) {
-  using namespace std::chrono_literals;
-  const MonoTime now{1h};
-  const std::vector<Announcement> sent{{"a.b c", Interval{now - 2s, now}}, {" 1.2", {}}};
-  const std::string text = encode(sent, now);
-  EXPECT_EQ(text, "2000 0 a.b c\n-1 -1  1.2\n");
-  EXPECT_EQ(decode(text, now), sent);
-  EXPECT_EQ(decode("later format\n99999999999 0 a.b\n" + text + "0 0 a.cut", now), sent);
-  Random random(2);
-  for (int round = 0; round < 5000; ++round) {
-    std::string damaged = text;
-    damaged[random.below(text.size())] = static_cast<char>(random.below(256));
-    const std::vector<Announcement> decoded = decode(damaged, now);
-    ASSERT_EQ(decode(encode(decoded, now), now), decoded);
   }
 }
 

@@ -258,7 +258,7 @@ TEST_F(DeliverOrTell, RejoiningAtOnceReportsNothingFromBeforeTheJoin) {
   EXPECT_TRUE(after.losses.empty());
 }
 
-TEST_F(DeliverOrTell, PatternsAreToldOfAStoredMessageWhoseMulticastFails) {
+TEST_F(DeliverOrTell, PatternsGetAStoredMessageWhoseMulticastFails) {
   const NodeIndex root = add({.place = {200, 0}, .id = PeerCluster::id_of("a.log")});
   ASSERT_FALSE(cluster->create(0, "a.log", {GroupMode::durable}));
   const VirtualSubscriber& pattern = join(1, "a.*");
@@ -267,7 +267,7 @@ TEST_F(DeliverOrTell, PatternsAreToldOfAStoredMessageWhoseMulticastFails) {
   cluster->send(2, {"a.log"});
   cluster->run_for(10ms);
   cluster->pause(2, 30s);
-  expect_loss_told(pattern);
+  expect_all_acknowledged(pattern);
 }
 
 TEST_F(DeliverOrTell, ARootThatFailsWithoutAPartitionIsReportedOnce) {

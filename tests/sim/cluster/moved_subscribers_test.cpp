@@ -96,7 +96,7 @@ TEST_F(MovedSubscribers, APatternIsNotToldOfMessagesThatItHasHadFromItsOwnTree) 
   VirtualSubscriber& first = join(1, "news.*", {.resumes = true});
   VirtualSubscriber& second = join(1, "news.*", {.resumes = true});
   const SendSetup to_all{.kind = SendKind::request_to_all, .within = 1s};
-  cluster->send(0, {"news.x"}, to_all);  // This makes the patterns join the group itself.
+  cluster->send(0, {"news.x"}, to_all);
   cluster->run_for(2s);
   move(first, 1);
   cluster->send(0, {"news.x"}, to_all);

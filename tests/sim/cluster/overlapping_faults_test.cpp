@@ -1,5 +1,4 @@
 // Faults and planned changes whose effects overlap.
-#include "overlay/interest/directory/directory.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -13,13 +12,11 @@ class OverlappingFaults : public ClusterFixture {
   }
 };
 
-// The directory's root cannot tell whether the announcement has waited out its pause.
-TEST_F(OverlappingFaults, APatternGetsTheFirstMessageWhileItsDirectorysRootResumes) {
-  const Id directory =
-      scribe::group_id(interest::subscribers_group(PeerCluster::full_name("a.>")), Id::bits);
+TEST_F(OverlappingFaults, APatternGetsCreatedGroupsFirstMessagesWhileItsRootResumes) {
+  const Id tree = scribe::group_id(scribe::filter_group(PeerCluster::full_name("a.>")), Id::bits);
   start(2);
-  const NodeIndex publisher = add({.id = near(directory, 4)});
-  const NodeIndex paused = add({.place = {240, 0}, .id = near(directory, 5)});
+  const NodeIndex publisher = add({.id = near(tree, 4)});
+  const NodeIndex paused = add({.place = {240, 0}, .id = near(tree, 5)});
   const NodeIndex home = add({.place = {500, 0}});
   const auto name = [](int index) { return "a." + std::to_string(index); };
   for (int index = 0; index < 20; ++index) ASSERT_FALSE(cluster->create(0, name(index), {}));

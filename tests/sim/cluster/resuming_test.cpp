@@ -135,8 +135,6 @@ TEST_F(Resuming, APatternResumesCreatedGroupsOfEveryMode) {
       cluster->run_for(2s);
       EXPECT_EQ(numbers(pattern).size(), sent().size());
       EXPECT_EQ(pattern.record().losses.size(), 0U);
-      for (const ReceivedRecord& got : pattern.record().received)
-        EXPECT_EQ(got.position.epoch != 0, mode != GroupMode::best_effort);
       TearDown();
     }
   }

@@ -54,7 +54,6 @@ class Embedded(Peers, ClusterCase):
         store.cli("create", "g", "--mode", "durable")
         followers = [Follower(self, peer, f"member-{index}", "g")
                      for index, peer in enumerate([store, *others])]
-        # It cannot read from the log, so it shows that the multicasts are complete.
         followers.append(Follower(self, store, "pattern", "--pattern", "*"))
         lines = numbers(1, 900, 1000)
         for index, peer in enumerate(others):

@@ -90,21 +90,20 @@ class PatternTest(PatternCase):
         self.send("eu", "late")
         self.expect(subscriber, "early", "late")
 
-    def test_membership_is_shared_and_ends_with_the_last_subscriber(self):
+    def test_only_a_pattern_without_wildcards_is_a_member_of_a_created_group(self):
         def members():
             return self.ask(self.first, "members", self.name("eu"))["members"]
 
         self.canopy(self.first, "create", self.name("eu"))
         literal = self.follow("eu", "--json", "--count", 2)
         self.send("eu", "1", "--ack", "members")
-        wild = self.follow("*", "--json", "--count", 2)
+        wild = self.follow("*", "--json")
+        until(lambda: members() == 1, "one member")
         self.send("eu", "2")
         self.expect(literal, "1", "2")
-        literal.wait(DEADLINE_S)
-        until(lambda: members() == 1, "one member")
+        until(lambda: members() == 0, "the group to be left")
         self.send("eu", "3")
         self.expect(wild, "2", "3")
-        until(lambda: members() == 0, "the group to be left")
 
     @local_only("needs the daemon's place in an access list")
     def test_access_lists_hold_for_each_pattern(self):
@@ -117,7 +116,6 @@ class PatternTest(PatternCase):
         self.canopy(self.first, "create", secret, "--allow-join", who)
         self.send("secret", "granted", "--ack", "members")
         self.canopy(self.first, "access", secret, "--deny-join", who)
-        until(lambda: self.ask(self.first, "members", secret)["members"] == 0, "the eviction")
         self.send("secret", "revoked", "--ack", "members")
         self.canopy(self.first, "access", secret, "--allow-join", who)
         self.send("secret", "again", "--ack", "members")
@@ -139,8 +137,7 @@ class PatternTest(PatternCase):
                              "--name", "slow", pipe=True)
         lines = self.lines(20_000, 1000)
         publishers = [self.publish(self.first, lines, group=self.name(rest)) for rest in "ab"]
-        until(lambda: "limiting: slow" in self.canopy(self.first, "tree", self.name("a")),
-              "the subscriber to limit the group")
+        self.assertRaises(subprocess.TimeoutExpired, publishers[0].wait, 2)
         self.assertEqual([publisher.poll() for publisher in publishers], [None, None])
         received = [line.split("\t") for line in reader.stdout.readall().decode().splitlines()]
         for rest, publisher in zip("ab", publishers):

@@ -29,12 +29,6 @@ void Follower::enter(Stage next) noexcept {
   stage_ = next;
 }
 
-bool Follower::is_catching_up() const {
-  return resuming && std::ranges::any_of(resuming->groups, [](const auto& group) {
-           return group.second.progress.is_catching_up();
-         });
-}
-
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
                          const scribe::OrderHistory* history, const Translate& translate,
                          const wire::CursorMark& mark) {

@@ -20,6 +20,10 @@
 #include "overlay/scribe/recovery/resumption.hpp"
 #include "overlay/scribe/state/order_history.hpp"
 
+namespace canopy::delivery {
+struct Recipient;
+}
+
 namespace canopy::node {
 
 Gap to_gap(const scribe::Missed& missed);
@@ -28,18 +32,15 @@ class LogReader;
 
 // A subscription that continues an earlier one from its cursor (memberships_resuming.cpp).
 struct Resuming {
-  struct InGroup {
-    scribe::recovery::Resumption progress;
-    // Of what may be missing beyond the messages that the root has listed.
-    enum class Report : std::uint8_t { undecided, warned, done } report = Report::undecided;
-  };
+  // Of what may be missing beyond the messages that the root has listed.
+  enum class Report : std::uint8_t { undecided, warned, done };
 
   std::shared_ptr<const scribe::recovery::Absence> absence;
-  bool is_pattern = false;
+  scribe::recovery::Resumption progress;
+  Report report = Report::undecided;
+  const delivery::Recipient* pattern = nullptr;  // It is set if the subscription is to a pattern.
   bool precedes_log = false;   // the group has become durable, and its log is read after the replay
   bool was_passed_by = false;  // publishers may have sent nothing for it for some time
-  std::map<Id, InGroup> groups = {};
-  std::set<Id> begun = {};  // including the groups that have ended
 };
 
 class Follower {
@@ -58,7 +59,6 @@ class Follower {
   // Copies of the subscription's, so that a route need not touch it.
   detail::ArrivalOrder* order;
   std::uint64_t tag;
-  MonoTime burst_until = MonoTime::min();     // the latest of its groups
   bool takes_route = false;                   // it ignores the multicasts that also took the routes
   FlowPolicy live_policy = FlowPolicy::drop;  // for the time after its group
   LagDetector lag;
@@ -77,11 +77,11 @@ class Follower {
 
   // Whether its subscriber has chosen the policy `drop`. A log's reader always has it in `lag`.
   bool drops() const noexcept { return (reader ? live_policy : lag.policy()) == FlowPolicy::drop; }
-  bool is_catching_up() const;
+  bool is_catching_up() const { return resuming && resuming->progress.is_catching_up(); }
   // Adapts the mark of an event to this subscription.
   wire::CursorMark own(wire::CursorMark mark) const {
     if (!takes_marks) return {};
-    if ((resuming && is_catching_up()) || mark.time < current_from) mark.is_current = false;
+    if (is_catching_up() || mark.time < current_from) mark.is_current = false;
     return mark;
   }
 

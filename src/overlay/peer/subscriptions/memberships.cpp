@@ -46,16 +46,15 @@ void Memberships::join(const wire::GroupName& name, peer::GroupJoin kind,
   const bool replays = kind.needs_log || kind.resumes_log;
   if (!replays || (groups_.contains(id) && scribe_.is_durable(id)))
     return enter(name, std::move(waiting));
-  if (const auto error = check_room(replay_gate_.size())) return waiting.fail(id, error);
-  replay_gate_.check(name, kind, [this, id, name, waiting](boost::system::error_code error) {
-    if (error) return waiting.fail(id, error);
+  if (const auto error = check_room(replay_gate_.size())) return waiting.fail(error);
+  replay_gate_.check(name, kind, [this, name, waiting](boost::system::error_code error) {
+    if (error) return waiting.fail(error);
     if (!waiting.join->claimed()) enter(name, waiting);
   });
 }
 
-void Memberships::observe(const wire::GroupName& name, const std::string& token,
-                          GroupObserver& observer) {
-  enter(name, {{.token = token}, nullptr, &observer});
+void Memberships::observe(const wire::GroupName& name, GroupObserver& observer) {
+  enter(name, {{}, nullptr, &observer});
 }
 
 void Memberships::stop_observing(const Id& id, const GroupObserver& observer) {
@@ -66,8 +65,8 @@ void Memberships::stop_observing(const Id& id, const GroupObserver& observer) {
   leave_if_unused(id);
 }
 
-void Memberships::Waiting::fail(const Id& id, boost::system::error_code error) const {
-  if (observer) return observer->joined(id, error);
+void Memberships::Waiting::fail(boost::system::error_code error) const {
+  if (observer) return observer->joined(error);
   join->fail(error);
 }
 
@@ -83,19 +82,15 @@ boost::system::error_code Memberships::refuse() {
 
 void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
   const Id id = scribe::group_id(name, Id::bits);
-  // The groups that patterns match leave a quarter to explicit subscriptions.
-  const bool matched = waiting.observer && !scribe::is_filter_group(name);
-  const std::size_t groups_max =
-      limits_.groups_joined_max - (matched ? limits_.groups_joined_max / 4 : 0);
   const bool full = subscriptions_ + waiting_ >= subscriptions_max_ ||
-                    (groups_.size() >= groups_max && !groups_.contains(id));
-  if (full) return waiting.fail(id, refuse());
+                    (groups_.size() >= limits_.groups_joined_max && !groups_.contains(id));
+  if (full) return waiting.fail(refuse());
   auto [position, fresh] = groups_.try_emplace(id);
   Group& group = position->second;
   if (fresh) {
     group.name = name;
   } else if (group.name != name) {
-    return waiting.fail(id, errc::name_conflict);
+    return waiting.fail(errc::name_conflict);
   }
   if (HeadStarts::applies_to(waiting.options))
     head_starts_.consider([this, id] { start_early(id); });
@@ -117,7 +112,7 @@ void Memberships::start_join(const Id& id, Group& group) {
 bool Memberships::try_other_token(const Id& id, Group& group) {
   const auto shown = [&](const Waiting& waiting) { return waiting.options.token == group.token; };
   for (const Waiting& waiting : group.waiting) {
-    if (shown(waiting)) waiting.fail(id, errc::denied);
+    if (shown(waiting)) waiting.fail(errc::denied);
   }
   waiting_ -= std::erase_if(group.waiting, shown);
   if (group.waiting.empty()) return false;
@@ -141,8 +136,6 @@ scribe::TokenKey Memberships::rights_changed(const Id& id, const Id& self,
     const std::string& token = follower.subscription().options().token;
     if (!admitted && admits(now, token)) admitted = &token;
   }
-  for (const GroupObserver* observer : group->observers)
-    if (!admitted && admits(now, observer->token())) admitted = &observer->token();
   if (!admitted) return nullptr;
   group->token = *admitted;
   subscriptions_ -= std::erase_if(group->subscriptions, [&](Follower& follower) {
@@ -292,10 +285,8 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
 
 void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, bool is_early) {
   if (waiting.observer) {
-    if (!waiting.observer->may_observe(id)) return waiting.fail(id, errc::denied);
     group.observers.push_back(waiting.observer);
-    scribe_.note_pattern(id);
-    return waiting.observer->joined(id, {});
+    return waiting.observer->joined({});
   }
   JoinOptions options = waiting.options;
   // A position of an ordered group or a log has no cursor, and one without a position has no past.
@@ -333,7 +324,8 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   follower.owed_since = host_.now();
   scribe_.resume_anycasts(id);
   const bool has_new_mode = has_become_durable || (can_resume && scribe_.history(id));
-  if (!reads_log && (scribe_.recovers(id) || has_new_mode) && begin_cursor(follower, can_resume)) {
+  if (!reads_log && (scribe_.recovers(id) || has_new_mode) &&
+      begin_cursor(id, follower, can_resume)) {
     subscription->set_position(*options.resume_after);
     subscription->resumed_alone = host_.has_always_been_alone();
     follower.resuming->precedes_log = has_become_durable;
@@ -341,7 +333,6 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     follower.resuming->was_passed_by =
         interest_.resume_member(id, group.name) ||
         interest_.was_waived_despite(group.name, follower.resuming->absence->subscribed_at);
-    resume_in(id, follower);
   } else if (reads_log) {
     follower.reader = std::make_shared<LogReader>(logs_, interest_.index().created_names(),
                                                   group.name, options, subscription, remove);
@@ -452,6 +443,10 @@ void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscripti
     found->catch_up(scribe_.history(id), translation(*group));
   renew_last(id, *found);
   if (group->route) group->route->room_changed();
+  room_changed(id);
+}
+
+void Memberships::room_changed(const Id& id) {
   review_resumers(id);
   review_flow(id);
   scribe_.flush();
@@ -487,7 +482,7 @@ void Memberships::detached(const Id& id, boost::system::error_code reason) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
   if (error_cause(reason) == ErrorCause::deleted) pass_on_orphans(position->second);
-  end_group(id, position->second, reason);
+  end_group(position->second, reason);
   groups_.erase(position);
   interest_.remove_member(id);
 }
@@ -507,16 +502,16 @@ void Memberships::pass_on_orphans(Group& group) {
 
 void Memberships::end(boost::system::error_code reason) {
   replay_gate_.end(reason);
-  for (auto& [id, group] : groups_) end_group(id, group, reason);
+  for (auto& [id, group] : groups_) end_group(group, reason);
   groups_.clear();
 }
 
-void Memberships::end_group(const Id& id, Group& group, boost::system::error_code reason) {
+void Memberships::end_group(Group& group, boost::system::error_code reason) {
   head_starts_.end(group.head_start);
   if (group.route) std::exchange(group.route, nullptr)->withdraw();
   waiting_ -= group.waiting.size();
-  for (const Waiting& waiting : group.waiting) waiting.fail(id, reason);
-  for (GroupObserver* observer : group.observers) observer->detached(id);
+  for (const Waiting& waiting : group.waiting) waiting.fail(reason);
+  for (GroupObserver* observer : group.observers) observer->joined(reason);
   for (Follower& follower : group.subscriptions) {
     if (follower.reader) follower.reader->stop(reason);
     follower.detach(reason);

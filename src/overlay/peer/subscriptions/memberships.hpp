@@ -61,8 +61,8 @@ class Memberships {
   // --- For patterns and queue groups ---
   peer::Host& host() const noexcept { return host_; }
   HeadStarts& head_starts() noexcept { return head_starts_; }
-  // Joins on behalf of the observer, which may be told the result within this call.
-  void observe(const wire::GroupName& name, const std::string& token, GroupObserver& observer);
+  // Joins a pattern's tree for the observer, which may be told the result within this call.
+  void observe(const wire::GroupName& name, GroupObserver& observer);
   void stop_observing(const Id& group, const GroupObserver& observer);
   // Fails, and counts that, if the node may not have more subscriptions of one kind.
   boost::system::error_code check_room(std::size_t subscriptions);
@@ -71,9 +71,9 @@ class Memberships {
   // The subscriptions of NATS clients outlast the deletion of their group. This takes them over.
   using Adopt = std::function<void(const wire::GroupName&, Follower)>;
   void on_orphan(Adopt adopt) { adopt_ = std::move(adopt); }
-  // An observer's queue has room again.
   void review_flow(const Id& id);
-  void review_full_groups();
+  // A queue that reads from the group has room again.
+  void room_changed(const Id& id);
   // Decides whether publishers wait for the subscriber, and logs a change.
   void review_lag(Follower& follower, const QueueSample& sample, MonoTime now);
   // Tells the traffic meter if the subscriber is slow, or has lost messages since the last call.
@@ -86,15 +86,11 @@ class Memberships {
 
   // --- Subscribers that reconnect (memberships_resuming.cpp) ---
   // For a new subscription with a cursor: sets its first mark. Returns whether it continues from
-  // that cursor, in which case resume_in() must follow for each of its groups.
-  bool begin_cursor(Follower& follower, bool can_resume);
-  // Whether resume_in() would still fetch what the subscriber has missed of a further group.
-  bool may_resume(const Follower& follower) const;
-  void resume_in(const Id& group, Follower& follower);
-  // Gives a pattern's subscription a live batch, unless it has had that or must get others first.
-  void pass_to_pattern(Follower& follower, const wire::Multicast& multicast, const Message& run,
-                       std::uint32_t count);
-  void continue_resuming(const Follower& follower);
+  // that cursor, in which case Follower::resuming is set.
+  bool begin_cursor(const Id& id, Follower& follower, bool can_resume);
+  // Gives a pattern's subscriptions a live batch, unless they have had it or must get others first.
+  void pass_to_pattern(std::span<Follower> followers, const delivery::Recipient& recipient,
+                       const wire::Multicast& multicast);
   void surveyed(const Id& group, const scribe::recovery::SurveyReply& reply);
   void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at);
   // A subscription has ended. Returns whether its subscriber is expected to return.
@@ -153,7 +149,7 @@ class Memberships {
     GroupObserver* observer = nullptr;  // instead of `join`
     peer::GroupJoin kind = {};
 
-    void fail(const Id& id, boost::system::error_code error) const;
+    void fail(boost::system::error_code error) const;
   };
   // What the resuming subscribers of one group share.
   struct Resumers {
@@ -174,17 +170,15 @@ class Memberships {
     MonoTime burst_until = MonoTime::min();  // all queues may overshoot, for recovered messages
     std::uint64_t head_start = 0;
     std::vector<Follower> subscriptions;
-    std::vector<GroupObserver*> observers;
-    std::vector<Waiting> waiting;  // for the tree
-    std::size_t next_anycast = 0;  // whose turn it is to be offered one
-    std::string token;             // that the join under way shows
+    std::vector<GroupObserver*> observers;  // Only a pattern's tree has any.
+    std::vector<Waiting> waiting;           // for the tree
+    std::size_t next_anycast = 0;           // whose turn it is to be offered one
+    std::string token;                      // that the join under way shows
   };
 
   boost::system::error_code refuse();
   void enter(const wire::GroupName& name, Waiting waiting);
   void switch_to_log(const Group& group, Follower& follower, std::uint64_t heard);
-  void pass_observers_by(Group& group, const wire::Multicast& multicast);
-  void tell_observers(Group& group, const wire::Multicast& multicast, const Message& run);
   void start_join(const Id& id, Group& group);
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
@@ -206,16 +200,16 @@ class Memberships {
   bool has_own_replay(const Id& id, const Follower& follower) const;
   bool admits(Follower& follower, const wire::Multicast& multicast);
   template <class Visit>
-  void for_each_resumer(const Id& id, Group& group, const Visit& visit);
+  void for_each_resumer(Group& group, const Visit& visit);
   void review_resumers_by(const Id& id, Group& group, MonoTime time);
   void review_resumers(const Id& id);
-  MonoTime replay_to(const Id& id, Group& group, Follower& follower, Resuming::InGroup& resumer);
+  MonoTime replay_to(const Id& id, Group& group, Follower& follower);
   void give_replayed(Group& group, Follower& follower, scribe::recovery::Resumption::Step step);
-  void warn_if_uncountable(Follower& follower, Resuming::InGroup& resumer);
-  void finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer);
-  std::uint64_t size_of_loss(const Id& id, Follower& follower, std::uint64_t count);
-  void tell_observers_of_loss(const Id& id, const Group& group, std::uint64_t count,
-                              LossCause cause);
+  void give_to_pattern(Follower& follower, const Run& run, std::optional<std::uint64_t> lost,
+                       const wire::CursorMark& mark);
+  void warn_if_uncountable(Follower& follower);
+  void finish_replay(const Id& id, Follower& follower);
+  std::uint64_t size_of_loss(Follower& follower, std::uint64_t count);
   void verify_position(const Id& id, const Group& group, const Follower& follower,
                        const wire::Position& after);
   void update_access_version(const Id& id, const Group& group) const;
@@ -242,7 +236,7 @@ class Memberships {
   Found find(const Id& id, const std::shared_ptr<State>& subscription);
   Follower::Translate translation(const Group& group);
   void leave_if_unused(const Id& id);
-  void end_group(const Id& id, Group& group, boost::system::error_code reason);
+  void end_group(Group& group, boost::system::error_code reason);
   bool to_message(const Group& group, const wire::MessageId& id, const Buffer& body,
                   Message& message);
   bool to_message(const Group& group, const wire::Multicast& multicast, Message& message);

@@ -40,7 +40,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
     if (begins_burst) review_flow(multicast.group);
   }
   if (group.subscriptions.empty() && scribe::is_filter_group(group.name)) {
-    for (GroupObserver* observer : group.observers) observer->received_named(multicast);
+    for (GroupObserver* observer : group.observers) observer->received(multicast);
     review_flow(multicast.group);
     return 0;
   }
@@ -94,11 +94,6 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       pass_on(follower, message);
     }
   }
-  if (multicast.in_filters || is_catalog || wire::is_companion_group(group.name.name)) {
-    pass_observers_by(group, multicast);
-  } else if (!group.observers.empty()) {
-    tell_observers(group, multicast, message);
-  }
   review_flow(multicast.group);
   return repliers;
 }
@@ -122,19 +117,6 @@ void Memberships::switch_to_log(const Group& group, Follower& follower, std::uin
   follower.reader->take_over(host_.now() - follower.owed_since, heard);
 }
 
-// This may erase the group, if the access list has changed and no longer admits its observers.
-void Memberships::tell_observers(Group& group, const wire::Multicast& multicast,
-                                 const Message& run) {
-  const Id& id = multicast.group;
-  std::erase_if(group.observers, [&](GroupObserver* observer) {
-    if (observer->may_observe(id)) return false;
-    observer->detached(id);
-    return true;
-  });
-  for (GroupObserver* observer : group.observers) observer->received(multicast, run);
-  leave_if_unused(id);
-}
-
 void Memberships::gap(const Id& id, const scribe::Missed& missed) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
@@ -145,9 +127,6 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
     meter_losses(follower);
     renew_last(id, follower);
   }
-  const Gap gap = to_gap(missed);
-  tell_observers_of_loss(id, position->second, gap.last == 0 ? 0 : gap.last - gap.first + 1,
-                         gap.cause);
 }
 
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
@@ -162,21 +141,16 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
     if (follower.takes_route && spares_route) continue;
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
-    const std::uint64_t size = size_of_loss(id, follower, count);
+    const std::uint64_t size = size_of_loss(follower, count);
     follower.lose({size, true, cause});
     meter_losses(follower, size);
     renew_last(id, follower);
   }
-  tell_observers_of_loss(id, position->second, count, cause);
-}
-
-void Memberships::tell_observers_of_loss(const Id& id, const Group& group, std::uint64_t count,
-                                         LossCause cause) {
-  for (GroupObserver* observer : group.observers) {
+  for (GroupObserver* observer : position->second.observers) {
     std::uint64_t size = count;
     for (Follower& follower : observer->followers())
-      if (follower.resuming) size = size_of_loss(id, follower, size);
-    observer->lost(id, {size, true, cause});
+      if (follower.resuming) size = size_of_loss(follower, size);
+    observer->lost({size, true, cause});
   }
 }
 

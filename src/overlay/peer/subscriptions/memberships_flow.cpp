@@ -21,26 +21,23 @@ void Memberships::review_flow(const Id& id) {
   bool lagging = false;
   bool any_drops = false;
   bool any_waits = false;
-  const auto review = [&](Follower& follower, bool may_pace) {
+  const auto review = [&](Follower& follower) {
     if (follower.drops() || ignored) {
       any_drops = true;
     } else {
       any_waits = true;
     }
     if (follower.reader) return;  // The reader of a log never delays publishers.
-    follower.burst_until = std::max(follower.burst_until, position->second.burst_until);
     review_lag(follower, follower.subscription().sample(), now);
     const LagDetector& lag = follower.lag;
-    const bool takes_burst = now < follower.burst_until && !lag.lagging();
-    follower.subscription().set_paced((lag.paced() && may_pace) || takes_burst);
+    const bool takes_burst = now < position->second.burst_until && !lag.lagging();
+    follower.subscription().set_paced((lag.paced() && !ignored) || takes_burst);
     if (lag.limiting() || (lag.paced() && follower.is_starting())) full = true;
     if (lag.lagging()) lagging = true;
   };
-  for (Follower& follower : position->second.subscriptions) review(follower, !ignored);
-  // An observer's queue also serves other groups, whose publishers may be waiting for it.
-  for (GroupObserver* observer : position->second.observers) {
-    for (Follower& follower : observer->followers()) review(follower, true);
-  }
+  std::ranges::for_each(position->second.subscriptions, review);
+  for (GroupObserver* observer : position->second.observers)
+    std::ranges::for_each(observer->followers(), review);
   scribe_.set_subscribers_full(id, full);
   scribe_.set_subscribers_drop(id, any_drops && !any_waits);
   if (!full && !lagging) return;
@@ -51,11 +48,6 @@ void Memberships::review_flow(const Id& id) {
     });
   }
   under_pressure_.insert(id);
-}
-
-void Memberships::review_full_groups() {
-  for (const Id& group : under_pressure_) review_flow(group);
-  scribe_.flush();
 }
 
 void Memberships::review_lag(Follower& follower, const QueueSample& sample, MonoTime now) {

@@ -2,12 +2,12 @@
 // cursor, and replays from the publishers' memory what they have missed since that cursor.
 #include "base/find.hpp"
 #include "overlay/peer/subscriptions/memberships.hpp"
-#include "overlay/scribe/state/loss_meter.hpp"
 
 namespace canopy::node {
 
 using scribe::recovery::Resumption;
-using Report = Resuming::InGroup::Report;
+using Arrival = delivery::Parts::Arrival;
+using Report = Resuming::Report;
 
 namespace {
 
@@ -50,7 +50,6 @@ void Memberships::send_idle_marks() {
         follower.subscription().skip_to({}, follower.own(mark_now(true)));
     };
     for (const Follower& follower : group.subscriptions) send(follower);
-    if (!scribe::is_filter_group(group.name)) continue;
     for (GroupObserver* observer : group.observers)
       for (const Follower& follower : observer->followers()) send(follower);
   }
@@ -59,7 +58,7 @@ void Memberships::send_idle_marks() {
 
 // --- Beginning and ending ---
 
-bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
+bool Memberships::begin_cursor(const Id& id, Follower& follower, bool can_resume) {
   State& subscription = follower.subscription();
   const JoinOptions& options = subscription.options();
   // An application cannot resume a pattern, so only the daemon's clients keep a cursor for one.
@@ -85,36 +84,17 @@ bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   scribe::recovery::Absence absence{
       {}, std::min(now, on_own_clock(cursor->since())), on_own_clock(cursor->current_at()), now};
   absence.cursor = std::move(*cursor);
-  follower.resuming = std::make_unique<Resuming>(
-      Resuming{std::make_shared<const scribe::recovery::Absence>(std::move(absence))});
-  return true;
-}
-
-bool Memberships::may_resume(const Follower& follower) const {
-  return follower.resuming &&
-         host_.now() <= follower.resuming->absence->resumed_at + scribe_.config().outage_max();
-}
-
-void Memberships::resume_in(const Id& id, Follower& follower) {
-  if (!may_resume(follower)) return;
-  Resuming& resuming = *follower.resuming;
-  const bool is_first_time = resuming.begun.insert(id).second;
-  if (!is_first_time) return;
+  Resumption::Terms terms{std::make_shared<const scribe::recovery::Absence>(std::move(absence)),
+                          surveys_ + 1, interest_.names().sealed_at(id)};
+  if (scribe_.history(id)) terms.order = Resumption::Order::since_creation;
+  follower.resuming =
+      std::make_unique<Resuming>(terms.absence, Resumption(scribe_.config(), terms, now));
   Group& group = groups_.at(id);
   if (!group.resumers) group.resumers.reset(new Resumers{scribe::recovery::Replay(replay_bytes_)});
-  // This is a group that the pattern matches, and not the pattern's own tree.
-  const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
-  Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
-                          !is_matched};
-  if (scribe_.history(id))
-    terms.order = is_matched ? Resumption::Order::of_group : Resumption::Order::since_creation;
-  // A pattern's cursor leaves out the group's messages that have come through the pattern's tree.
-  if (is_matched)
-    terms.complete_until = resuming.absence->current_at - scribe_.config().outage_max();
-  resuming.groups.emplace(id, Resuming::InGroup{Resumption(scribe_.config(), terms, host_.now())});
   // Only a survey from now on counts for this subscriber, so the next review sends one.
   group.resumers->survey_at = MonoTime::min();
-  review_resumers_by(id, group, host_.now());
+  review_resumers_by(id, group, now);
+  return true;
 }
 
 bool Memberships::note_end(const Follower& follower) {
@@ -140,7 +120,7 @@ void Memberships::interrupt() {
 
 // Whether the group has become ordered or durable, and the subscriber follows its positions now.
 bool Memberships::has_own_replay(const Id& id, const Follower& follower) const {
-  if (follower.resuming->is_pattern || follower.resuming->precedes_log || scribe_.recovers(id))
+  if (follower.resuming->pattern || follower.resuming->precedes_log || scribe_.recovers(id))
     return false;
   return follower.has_position() || !scribe_.history(id);
 }
@@ -149,11 +129,9 @@ bool Memberships::has_own_replay(const Id& id, const Follower& follower) const {
 // or must get earlier ones first. In that case the batch is added to the group's replay.
 bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
   if (follower.resuming->precedes_log && multicast.stored) return follower.reader != nullptr;
-  Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, multicast.group);
   Group& group = groups_.at(multicast.group);
-  if (!resumer || !group.resumers || !multicast.chain || has_own_replay(multicast.group, follower))
-    return true;
-  const Resumption::Verdict verdict = resumer->progress.judge(multicast);
+  if (!group.resumers || !multicast.chain || has_own_replay(multicast.group, follower)) return true;
+  const Resumption::Verdict verdict = follower.resuming->progress.judge(multicast);
   if (verdict != Resumption::Verdict::hold) return verdict == Resumption::Verdict::deliver;
   // All resuming subscribers share the replay, so only the first that holds a batch adds it.
   const std::pair batch(multicast.id, multicast.chain.index);
@@ -165,48 +143,59 @@ bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
   return false;
 }
 
-void Memberships::pass_to_pattern(Follower& follower, const wire::Multicast& multicast,
-                                  const Message& run, std::uint32_t count) {
-  if (follower.resuming) {
-    const bool is_due = admits(follower, multicast);
-    if (!is_due) return;
+void Memberships::pass_to_pattern(std::span<Follower> followers,
+                                  const delivery::Recipient& recipient,
+                                  const wire::Multicast& multicast) {
+  const auto [batch, lost] =
+      interest_.receive(multicast.id, {multicast.body, multicast.count}, recipient,
+                        multicast.chain.delayed ? Arrival::recovered : Arrival::live);
+  const Run run = to_run(recipient.creator, multicast.id, batch);
+  for (Follower& follower : followers) {
+    const bool is_due = !follower.resuming || admits(follower, multicast);
+    if (!is_due) continue;
+    give_to_pattern(follower, run, lost,
+                    follower.takes_marks ? follower.own(mark_of(multicast)) : wire::CursorMark{});
   }
-  const wire::CursorMark mark = follower.takes_marks ? mark_of(multicast) : wire::CursorMark{};
-  follower.subscription().push(run, count, follower.own(mark));
 }
 
-// The patterns get this batch from their own trees, so a later replay must not count it as missing.
-void Memberships::pass_observers_by(Group& group, const wire::Multicast& multicast) {
-  for (GroupObserver* observer : group.observers) {
-    for (Follower& follower : observer->followers())
-      if (follower.resuming) admits(follower, multicast);
+// Queues what is left of a batch for this subscriber. The last event has the mark. If there is
+// none, the cursor advances all the same, or the next resume would find the batch missing.
+void Memberships::give_to_pattern(Follower& follower, const Run& run,
+                                  std::optional<std::uint64_t> lost, const wire::CursorMark& mark) {
+  State& subscription = follower.subscription();
+  if (lost) {
+    subscription.push(Lost{follower.takes_route ? 0 : *lost, true, LossCause::not_subscribed}, {},
+                      run.count == 0 ? mark : wire::CursorMark{});
+    meter_losses(follower, lost);
+  }
+  if (run.count != 0) {
+    subscription.push(run.message, run.count, mark);
+  } else if (!lost && follower.takes_marks && subscription.has_room_for_replay()) {
+    subscription.skip_to({}, mark);
   }
 }
 
 // Returns the count with which a loss in the tree is reported to this subscriber; 0 means unknown.
 // A subscriber that is catching up may still get the messages, or a count of its own. One that has
 // caught up is like any other from now on, so that it is not told twice.
-std::uint64_t Memberships::size_of_loss(const Id& id, Follower& follower, std::uint64_t count) {
+std::uint64_t Memberships::size_of_loss(Follower& follower, std::uint64_t count) {
   if (follower.reader || follower.takes_route) return 0;
   if (!follower.resuming || count == 0) return count;
-  const Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, id);
-  if (resumer && resumer->progress.is_catching_up()) return 0;
-  follower.resuming->groups.erase(id);
+  if (follower.is_catching_up()) return 0;
+  follower.resuming.reset();
   return count;
 }
 
 // --- Catching up ---
 
 template <class Visit>
-void Memberships::for_each_resumer(const Id& id, Group& group, const Visit& visit) {
+void Memberships::for_each_resumer(Group& group, const Visit& visit) {
   const auto consider = [&](Follower& follower) {
-    if (!follower.resuming) return;
-    if (Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, id))
-      visit(follower, *resumer);
+    if (follower.resuming) visit(follower);
   };
   std::ranges::for_each(group.subscriptions, consider);
   for (GroupObserver* observer : group.observers)
-    if (observer->may_observe(id)) std::ranges::for_each(observer->followers(), consider);
+    std::ranges::for_each(observer->followers(), consider);
 }
 
 void Memberships::surveyed(const Id& id, const scribe::recovery::SurveyReply& reply) {
@@ -216,9 +205,8 @@ void Memberships::surveyed(const Id& id, const scribe::recovery::SurveyReply& re
   for (const scribe::recovery::Mark& mark : reply.publishers.marks)
     group->resumers->replay.note_end(mark.stream, mark.index,
                                      scribe::recovery::time_of(mark.age_ms, now));
-  for_each_resumer(id, *group, [&](Follower&, Resuming::InGroup& resumer) {
-    resumer.progress.on_survey(reply, now);
-  });
+  for_each_resumer(*group,
+                   [&](Follower& follower) { follower.resuming->progress.on_survey(reply, now); });
   review_resumers_by(id, *group, now);
 }
 
@@ -227,15 +215,6 @@ void Memberships::fetched(const Id& id, const scribe::recovery::Page& page, Mono
   if (!group || !group->resumers) return;
   group->resumers->replay.add(page, made_at, host_.now());
   review_resumers_by(id, *group, host_.now());
-}
-
-void Memberships::continue_resuming(const Follower& follower) {
-  if (!follower.resuming) return;
-  for (const auto& [id, resumer] : follower.resuming->groups) {
-    Group* group = find_mapped(groups_, id);
-    if (group && group->resumers && resumer.progress.is_catching_up())
-      review_resumers_by(id, *group, host_.now());
-  }
 }
 
 // Makes sure that review_resumers() runs by `time`. Timers are never cancelled, so one that has
@@ -258,9 +237,10 @@ void Memberships::review_resumers(const Id& id) {
   const MonoTime now = host_.now();
   MonoTime next = never;
   bool needs_survey = false;
-  for_each_resumer(id, *group, [&](Follower& follower, Resuming::InGroup& resumer) {
-    if (resumer.progress.coverage() == Resumption::Coverage::awaited) needs_survey = true;
-    const MonoTime due = replay_to(id, *group, follower, resumer);
+  for_each_resumer(*group, [&](Follower& follower) {
+    if (follower.resuming->progress.coverage() == Resumption::Coverage::awaited)
+      needs_survey = true;
+    const MonoTime due = replay_to(id, *group, follower);
     next = std::min(next, due);
   });
   review_flow(id);
@@ -283,16 +263,15 @@ void Memberships::review_resumers(const Id& id) {
 }
 
 // Returns when the subscriber needs attention again. With `never`, it has become like any other.
-MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
-                                Resuming::InGroup& resumer) {
+MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower) {
   const MonoTime now = host_.now();
-  Resumption& progress = resumer.progress;
+  Resumption& progress = follower.resuming->progress;
   if (has_own_replay(id, follower)) {
     if (progress.is_catching_up()) follower.lose({0, true, LossCause::not_subscribed});
-    follower.resuming->groups.erase(id);
+    follower.resuming.reset();
     return never;
   }
-  warn_if_uncountable(follower, resumer);
+  warn_if_uncountable(follower);
   for (int runs = 0; progress.is_catching_up(); ++runs) {
     if (runs == replayed_runs_max) return now;
     if (!follower.subscription().has_room_for_replay()) return now + resumer_review_interval;
@@ -302,7 +281,7 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
       return now + resumer_review_interval;
     }
   }
-  if (resumer.report != Report::done) finish_replay(id, follower, resumer);
+  if (follower.resuming->report != Report::done) finish_replay(id, follower);
   if (follower.resuming->precedes_log && !follower.reader)
     switch_to_log(group, follower, /*heard=*/1);
   // The subscriber has caught up, but its resumption is kept for the lifetime of a ledger. This
@@ -312,7 +291,7 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
       progress.caught_up_at() + scribe::recovery::ledger_lifetime(scribe_.config());
   if (now < end) return end;
   if (scribe_.has_unreported_loss(id)) return now + scribe_.config().heartbeat_interval;
-  follower.resuming->groups.erase(id);
+  follower.resuming.reset();
   return never;
 }
 
@@ -321,25 +300,17 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
   wire::CursorMark mark = mark_now(false);
   mark.stream = step.stream;
   mark.index = step.index;
-  const auto report = [&](std::uint64_t count) {
-    subscription.push(Lost{count, true, LossCause::not_subscribed}, {}, mark);
-    meter_losses(follower, count);
-  };
-  if (!step.message) return report(step.count);
-  const wire::Multicast& batch = *step.message;
-  if (scribe::is_filter_group(group.name)) {
-    const std::string& creator = subscription.group().creator;
-    const wire::Batch allowed =
-        interest_.receive(batch.id, {batch.body, batch.count}, interest::hash_text(creator), false);
-    if (const auto [run, count] = to_run(creator, batch.id, allowed); count != 0)
-      subscription.push(run, count, mark);
-    if (allowed.count != batch.count) report(batch.count - allowed.count);
-    return;
+  if (!step.message) {
+    subscription.push(Lost{step.count, true, LossCause::not_subscribed}, {}, mark);
+    return meter_losses(follower, step.count);
   }
-  // The pattern's own tree replays such a batch, or the subscriber reads it from the log.
-  const bool comes_otherwise =
-      follower.resuming->is_pattern ? batch.in_filters : static_cast<bool>(batch.stored);
-  if (comes_otherwise) return;
+  const wire::Multicast& batch = *step.message;
+  if (const delivery::Recipient* pattern = follower.resuming->pattern) {
+    const auto [allowed, lost] =
+        interest_.receive(batch.id, {batch.body, batch.count}, *pattern, Arrival::replayed);
+    return give_to_pattern(follower, to_run(pattern->creator, batch.id, allowed), lost, mark);
+  }
+  if (batch.stored) return;  // The subscriber reads it from the log.
   Message run;
   if (to_message(group, batch, run)) subscription.push(std::move(run), batch.count, mark);
 }
@@ -348,26 +319,28 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
 
 // Reports a loss of unknown size if messages may be missing that nobody can list or count. The
 // report comes as early as possible, because the missing messages are the older ones.
-void Memberships::warn_if_uncountable(Follower& follower, Resuming::InGroup& resumer) {
-  if (resumer.report != Report::undecided) return;
-  const bool is_unlisted = resumer.progress.coverage() == Resumption::Coverage::incomplete;
+void Memberships::warn_if_uncountable(Follower& follower) {
+  if (follower.resuming->report != Report::undecided) return;
+  const bool is_unlisted =
+      follower.resuming->progress.coverage() == Resumption::Coverage::incomplete;
   const bool was_passed_by = std::exchange(follower.resuming->was_passed_by, false);
   if (!was_passed_by && !is_unlisted) return;
-  resumer.report = Report::warned;
+  follower.resuming->report = Report::warned;
   follower.lose({0, true, LossCause::not_subscribed});
 }
 
-// Once the subscriber has caught up in all of its groups, this moves its position to the present.
-void Memberships::finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer) {
-  warn_if_uncountable(follower, resumer);
+// Once the subscriber has caught up, this moves its position to the present.
+void Memberships::finish_replay(const Id& id, Follower& follower) {
+  warn_if_uncountable(follower);
   State& subscription = follower.subscription();
-  const bool is_pattern = follower.resuming->is_pattern;
-  const std::uint64_t accounted = resumer.progress.accounted();
-  const bool has_lost = resumer.report == Report::warned;
-  resumer.report = Report::done;
-  const bool ends_in_loss = resumer.progress.ends_in_loss() || (has_lost && accounted == 0);
+  const bool is_pattern = follower.resuming->pattern != nullptr;
+  const std::uint64_t accounted = follower.resuming->progress.accounted();
+  const bool has_lost = follower.resuming->report == Report::warned;
+  follower.resuming->report = Report::done;
+  const bool ends_in_loss =
+      follower.resuming->progress.ends_in_loss() || (has_lost && accounted == 0);
   if (ends_in_loss && subscription.options().last) begin_last(id, follower);
-  if (follower.is_catching_up() || follower.resuming->precedes_log) return;
+  if (follower.resuming->precedes_log) return;
   if (const wire::Position end = scribe_.position(id); end && !is_pattern)
     return subscription.skip_to({end.epoch, end.sequence});
   subscription.skip_to(is_pattern ? StreamPosition{} : detail::best_effort_position,

@@ -17,14 +17,13 @@ constexpr std::size_t eager_trees_max = 16;
 
 }  // namespace
 
-// The subscriptions that share one pattern. Their joins complete once the Matcher and the interest
-// table have both activated the pattern. The table's entry is a route if the subscriptions need no
-// positions, and otherwise a filter that makes publishers send into the pattern's tree.
+// The subscriptions that share one pattern. Their joins complete once the interest table has
+// activated the pattern. The table's entry is a route if the subscriptions need no positions, and
+// otherwise a filter that makes publishers send into the pattern's tree.
 //
 // The entry removes itself from its owner when it has no subscriptions or joins left.
 class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
-                                          public GroupObserver,
-                                          public interest::Matcher::Subscriber {
+                                          public GroupObserver {
  public:
   Entry(PatternSubscriptions& owner, wire::GroupName name, const JoinOptions& options)
       : owner_(owner),
@@ -32,8 +31,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         token_(options.token),
         token_only_(options.token_only),
         positions_(options.positions),
-        key_(token_key(token_)),
-        handle_(owner.interest_.matcher().add(name_, *this)) {}
+        recipient_(owner.interest_.recipient_of(describe(interest::FilterKind::tree))) {}
 
   void start() {
     const std::size_t count = owner_.entries_.size();
@@ -56,18 +54,18 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void join_tree() {
     if (observes_tree_) return;
     observes_tree_ = true;
-    owner_.memberships_.observe(scribe::filter_group(name_), {}, *this);
+    owner_.memberships_.observe(scribe::filter_group(name_), *this);
   }
 
   void add(JoinOptions options, std::shared_ptr<Memberships::Join> join) {
     ++owner_.size_;
-    if (!is_active() && HeadStarts::applies_to(options)) {
+    if (!is_active_ && HeadStarts::applies_to(options)) {
       owner_.memberships_.head_starts().consider([self = weak_from_this()] {
         if (const auto entry = self.lock()) entry->start_early();
       });
     }
     waiting_.emplace_back(std::move(options), std::move(join));
-    if (is_active()) admit_waiting();
+    if (is_active_) admit_waiting();
   }
 
   void end(boost::system::error_code reason) {
@@ -95,81 +93,37 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (is_awaited) owner_.interest_.await_return(filter_);
   }
 
-  // --- Matcher::Subscriber ---
-
-  void activated() override {
-    --activations_left_;
-    if (!is_active()) return;
-    owner_.memberships_.head_starts().end(head_start_);
-    admit_waiting();
-  }
-  void failed(boost::system::error_code error) override {
-    end(error);
-    destroy_if_unused();
-  }
-  void follow(const Id&, const wire::GroupName& name) override {
-    if (!owner_.stopped_) owner_.memberships_.observe(name, token_, *this);
-  }
-  void unfollow(const Id& group) override {
-    if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
-  }
-  void missed(LossCause cause) override {
+  void missed() {
     missed_at_ = owner_.memberships_.host().now();
-    report({0, true, cause});
-  }
-  // A subscriber that is resuming fetches the missed messages instead, once in_use() is called.
-  void joined_late() override {
-    for (Follower& follower : followers_)
-      if (!owner_.memberships_.may_resume(follower))
-        follower.lose({0, true, LossCause::not_subscribed});
-  }
-  void in_use(const Id& group) override {
-    for (Follower& follower : followers_) owner_.memberships_.resume_in(group, follower);
+    report({0, true, LossCause::not_subscribed});
   }
 
   // --- GroupObserver ---
 
   std::span<Follower> followers() override { return followers_; }
-  const std::string& token() const override { return token_; }
-  bool may_observe(const Id& group) const override {
-    return owner_.scribe_.may_join(group, key_, token_only_);
-  }
-  void joined(const Id& group, boost::system::error_code error) override {
-    if (group != tree_) {
-      if (!owner_.stopped_) owner_.interest_.matcher().on_joined(handle_, group, error);
-    } else if (error) {
-      lose_tree(error);
-    } else {
-      advertise();
-    }
-  }
-  void received(const wire::Multicast& multicast, const Message& run) override {
-    owner_.interest_.matcher().on_message(handle_, multicast.group);
-    for (Follower& follower : followers_)
-      owner_.memberships_.pass_to_pattern(follower, multicast, run, multicast.count);
-  }
-  void received_named(const wire::Multicast& message) override {
+  void joined(boost::system::error_code error) override { error ? lose_tree(error) : advertise(); }
+  void received(const wire::Multicast& message) override {
     if (message.in_routes && !positions_) return;  // The route brings these messages.
     if (route_) route_->diverted();
-    const wire::Batch allowed = owner_.interest_.receive(message.id, {message.body, message.count},
-                                                         interest::hash_text(name_.creator));
-    if (allowed.count != message.count)
-      report({message.count - allowed.count, true, LossCause::not_subscribed});
-    const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
-    if (count == 0) return;
-    for (Follower& follower : followers_)
-      owner_.memberships_.pass_to_pattern(follower, message, run, count);
+    owner_.memberships_.pass_to_pattern(followers_, recipient_, message);
   }
-  void lost(const Id& group, const Lost& event) override {
-    if (group != tree_ || !route_ || route_->depends_on_tree()) report(event);
-  }
-  void detached(const Id& group) override {
-    if (group == tree_) return lose_tree(errc::no_such_group);
-    owner_.interest_.matcher().on_left(handle_, group);
+  void lost(const Lost& event) override {
+    if (!route_ || route_->depends_on_tree()) report(event);
   }
 
  private:
-  bool is_active() const noexcept { return activations_left_ == 0; }
+  interest::Filter describe(interest::FilterKind kind) const {
+    interest::Filter filter{.name = name_, .kind = kind, .token_only = token_only_};
+    if (const scribe::TokenKey key = token_key(token_))
+      filter.token_key.assign(key->public_key().begin(), key->public_key().end());
+    return filter;
+  }
+
+  void activated() {
+    is_active_ = true;
+    owner_.memberships_.head_starts().end(head_start_);
+    admit_waiting();
+  }
 
   // Losses are not counted for subscriptions without positions (JoinOptions::positions).
   void report(const Lost& event) {
@@ -185,7 +139,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   // Completes the waiting joins. Before the entry is active, those are only the ones that may have
   // a head start. This may destroy the entry.
   void admit_waiting() {
-    const bool is_early = !is_active();
+    const bool is_early = !is_active_;
     for (auto& [options, join] : std::exchange(waiting_, {})) {
       if (is_early && !HeadStarts::applies_to(options)) {
         waiting_.emplace_back(std::move(options), std::move(join));
@@ -200,8 +154,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
 
   void add_route(bool treeless) {
     const auto kind = treeless ? interest::FilterKind::route_only : interest::FilterKind::route;
-    route_.emplace(owner_.memberships_, owner_.interest_, followers_,
-                   interest::Filter{.name = name_, .kind = kind}, [this] { activated(); });
+    route_.emplace(owner_.memberships_, owner_.interest_, followers_, describe(kind),
+                   [this] { activated(); });
   }
 
   // A head start needs a route. If the join of the tree is what takes long, that is a treeless one.
@@ -227,7 +181,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     } else if (!positions_) {
       add_route(/*treeless=*/false);
     } else {
-      filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
+      filter_ = owner_.interest_.add_filter(describe(interest::FilterKind::tree), nullptr,
+                                            [this] { activated(); });
       owner_.by_filter_[filter_] = this;
     }
   }
@@ -237,7 +192,10 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     observes_tree_ = false;
     if (owner_.stopped_) return;
     owner_.memberships_.host().after({}, [self = weak_from_this(), error] {
-      if (const auto entry = self.lock()) entry->failed(error);
+      const auto entry = self.lock();
+      if (!entry) return;
+      entry->end(error);
+      entry->destroy_if_unused();
     });
   }
 
@@ -249,7 +207,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (route_) route_->followers_changed();
     owner_.memberships_.review_flow(tree_);
     peer::Host& host = owner_.memberships_.host();
-    const bool resumes = owner_.memberships_.begin_cursor(followers_.back(), /*can_resume=*/true);
+    const bool resumes =
+        owner_.memberships_.begin_cursor(tree_, followers_.back(), /*can_resume=*/true);
     if (resumes) {
       resume(followers_.back());
     } else if (owner_.interest_.may_be_unknown()) {
@@ -261,29 +220,26 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
       if (const auto entry = self.lock()) entry->remove(ended.lock());
     }));
-    state->on_drained(host.posting([all = &owner_.memberships_, self = weak_from_this()] {
+    state->on_drained(host.posting([self = weak_from_this()] {
       if (const auto entry = self.lock()) entry->room_changed();
-      all->review_full_groups();
     }));
     return Subscription(state);
   }
 
   void resume(Follower& follower) {
     Resuming& resuming = *follower.resuming;
-    resuming.is_pattern = true;
+    resuming.pattern = &recipient_;
     // The subscriber may have lost its peer this much later than its cursor says.
     const Duration uncertainty =
         Memberships::idle_mark_interval + 5 * owner_.scribe_.config().heartbeat_interval;
     resuming.was_passed_by =
         missed_at_ > resuming.absence->current_at ||
         !owner_.interest_.has_tree_since(name_, resuming.absence->current_at, uncertainty);
-    owner_.memberships_.resume_in(tree_, follower);
-    owner_.interest_.matcher().list_groups(handle_);
   }
 
   void room_changed() {
     if (route_) route_->room_changed();
-    for (const Follower& follower : followers_) owner_.memberships_.continue_resuming(follower);
+    owner_.memberships_.room_changed(tree_);
   }
 
   void remove(const std::shared_ptr<Follower::State>& state) {
@@ -302,7 +258,6 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void destroy_if_unused() {
     if (!followers_.empty() || !waiting_.empty() || owner_.stopped_) return;
     owner_.memberships_.head_starts().end(head_start_);
-    owner_.interest_.matcher().remove(handle_);
     if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
     await_return();
     const bool has_filter = owner_.by_filter_.erase(filter_) != 0;
@@ -316,8 +271,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   const std::string token_;
   const bool token_only_;
   const bool positions_;
-  const scribe::TokenKey key_;
-  const interest::Matcher::Handle handle_;
+  const delivery::Recipient recipient_;
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
   bool is_beyond_trees_ = false;  // The peer had over patterns_with_trees_max entries at its start.
   bool observes_tree_ = false;    // It has joined `tree_`, or is joining it.
@@ -325,7 +279,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   MonoTime awaited_until_ = MonoTime::min();  // A subscriber may return until then.
   MonoTime missed_at_ = MonoTime::min();      // when a publisher last reported a loss
   std::uint64_t head_start_ = 0;              // a ticket of HeadStarts
-  int activations_left_ = 2;                  // One comes from the Matcher, and one from the table.
+  bool is_active_ = false;                    // All publishers know the entry.
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
   std::vector<Follower> followers_;
   std::optional<RouteInlet> route_;
@@ -355,7 +309,7 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
 
 void PatternSubscriptions::missed(std::uint64_t filter) {
   if (const auto entry = by_filter_.find(filter); entry != by_filter_.end())
-    entry->second->missed(LossCause::not_subscribed);
+    entry->second->missed();
 }
 
 void PatternSubscriptions::join_trees() {

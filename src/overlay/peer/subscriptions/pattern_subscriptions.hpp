@@ -1,6 +1,5 @@
 // The subscriptions of this process to patterns. Those with the same pattern and token share one
-// entry. It receives through Memberships: from the pattern's own tree, and from the groups that the
-// Matcher chooses.
+// entry. It receives along a route, or from the pattern's own tree through Memberships.
 //
 // Runs on the overlay's thread. The constructor's arguments must outlive it.
 #pragma once

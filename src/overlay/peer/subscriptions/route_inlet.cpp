@@ -15,10 +15,9 @@ RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
                        std::vector<Follower>& followers, interest::Filter filter,
                        std::function<void()> active)
     : interest_(interest),
-      creator_hash_(interest::hash_text(filter.name.creator)),
+      recipient_(interest.recipient_of(filter)),
       memberships_(memberships),
-      followers_(followers),
-      creator_(filter.name.creator) {
+      followers_(followers) {
   if (!filter.is_route()) filter.kind = interest::FilterKind::route;
   id_ = interest_.add_filter(std::move(filter), this, [this, active = std::move(active)] {
     active_ = true;
@@ -85,9 +84,9 @@ channel::Receiver::Room RouteInlet::room() {
 }
 
 void RouteInlet::add(const channel::Receiver::Share& share) {
-  const wire::Batch batch = interest_.receive(share.publisher, share.batch, creator_hash_);
-  if (batch.count != share.batch.count)
-    report({share.batch.count - batch.count, true, LossCause::not_subscribed});
+  const auto [batch, lost] =
+      interest_.receive(share.publisher, share.batch, recipient_, delivery::Parts::Arrival::live);
+  if (lost) report({*lost, true, LossCause::not_subscribed});
   if (batch.count == 0) return;
   received_ += batch.count;
   if (has_queues_) {
@@ -115,9 +114,9 @@ void RouteInlet::add(const channel::Receiver::Share& share) {
 // which counts them.
 bool RouteInlet::add_uniform(const wire::UniformBatch& messages) {
   if (!orders_.empty()) return false;
-  const Run run = memberships_.to_run(creator_, messages);
+  const Run run = memberships_.to_run(recipient_.creator, messages);
   if (run.count == 0) return false;
-  const bool is_allowed = interest_.receive(messages, creator_hash_);
+  const bool is_allowed = interest_.receive(messages, recipient_.creator_hash);
   if (!is_allowed) return false;
   received_ += run.count;
   push(run);
@@ -127,7 +126,7 @@ bool RouteInlet::add_uniform(const wire::UniformBatch& messages) {
 bool RouteInlet::commit() {
   for (const auto& [order, tag] : orders_) order->commit();
   if (!has_queues_ || joiner_.empty()) return true;
-  const Run run = memberships_.to_run(creator_, publisher_, joiner_.take());
+  const Run run = memberships_.to_run(recipient_.creator, publisher_, joiner_.take());
   if (run.count != 0) push(run);
   return true;
 }

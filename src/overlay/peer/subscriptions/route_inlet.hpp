@@ -59,13 +59,12 @@ class RouteInlet final : private channel::Receiver::Member {
   bool was_watched_ = false;  // A traffic meter existed at that call.
   std::uint64_t received_ = 0;
   delivery::Parts& interest_;
-  const std::uint64_t creator_hash_;
+  const delivery::Recipient recipient_;
 
   Memberships& memberships_;
   std::vector<Follower>& followers_;
   ShareJoiner joiner_;         // for the followers' own queues
   wire::MessageId publisher_;  // of the shares in `joiner_`
-  const std::string creator_;
   std::uint64_t id_ = 0;
   std::uint64_t numbered_ = 0;
   MonoTime diverted_at_ = MonoTime::min();

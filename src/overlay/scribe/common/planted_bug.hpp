@@ -27,6 +27,7 @@ enum class PlantedBug {
   transients_counted = 16,    // transient peers count towards the copies of a state
   hole_ignored = 20,          // a member takes a batch although the one before it is missing
   tail_not_fetched = 21,      // a member ignores how far the root says that a stream has got
+  stamp_ignored = 30,         // a pattern gets the restricted messages that share its tree
 };
 
 #ifdef CANOPY_PLANTED_BUGS
