@@ -9,7 +9,7 @@ canopy_library(io FOLDERS io DEPENDS base LIBS spdlog::spdlog OpenSSL::SSL)
 
 canopy_library(wire FOLDERS overlay/wire DEPENDS base LIBS ${canopy_proto_lib})
 canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
-canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest overlay/interest/*
+canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest
   overlay/channel overlay/delivery overlay/calls overlay/durable overlay/peer overlay/peer/*
   DEPENDS pastry)
 canopy_library(links FOLDERS node/links node/links/* DEPENDS io wire)

@@ -143,9 +143,8 @@ struct NodeOptions {
   // it after five minutes. By default, a node without a data directory is transient.
   std::optional<bool> transient = {};
 
-  // Whether this node sends straight to the members of a best-effort group while no other node
-  // publishes to it (docs/reference/delivery.md). Its crash is then reported to them as a possible
-  // loss.
+  // Whether this node sends straight to the members of small best-effort groups, however many other
+  // nodes publish to them (docs/reference/delivery.md).
   bool sole_publisher_routes = true;
 
   // Whether the node takes the settings that all peers should share (docs/monitoring.md) from its

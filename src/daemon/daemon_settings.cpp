@@ -383,9 +383,9 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_peer_tls(table, settings);
   declare_flow(table, settings.overlay.scribe.flow);
   declare_relay(table, settings.overlay.scribe.relay);
-  table.add("sole-publisher-routes", settings.overlay.scribe.borrows,
-            "send straight to the members of a best-effort group while no other peer publishes to "
-            "it; on by default, turn off with =false");
+  table.add("sole-publisher-routes", settings.overlay.scribe.sends_directly,
+            "send straight to the members of small best-effort groups, however many peers publish; "
+            "on by default, turn off with =false");
   declare_access(table, settings);
   declare_cluster(table, settings);
   declare_tuning(table, settings);
@@ -453,7 +453,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.retention_bytes_max = settings.kept_messages_max;
   options.flow = overlay.scribe.flow;
   options.relay = overlay.scribe.relay;
-  options.sole_publisher_routes = overlay.scribe.borrows;
+  options.sole_publisher_routes = overlay.scribe.sends_directly;
   options.payload_bytes_max = settings.payload_max;
   options.mailbox_bytes_max = settings.mailbox_max;
   options.departure_time_max =

@@ -12,7 +12,7 @@
 #include "io/operation.hpp"
 #include "node/tree_walk.hpp"
 #include "overlay/peer/common/operation_context.hpp"
-#include "overlay/peer/subscriptions/memberships.hpp"
+#include "overlay/peer/memberships/memberships.hpp"
 
 namespace canopy::node {
 

@@ -147,7 +147,7 @@ void NodeCore::close() {
   overlay_loop_.stop();
   // Otherwise a publisher that ends without async_stop would be reported to its subscribers as a
   // loss. A client settles the jobs of the subscriptions that have just been left.
-  if (client_ || (overlay_ && overlay_->abandon_loans())) {
+  if (client_ || (overlay_ && overlay_->abandon_direct_paths())) {
     constexpr int handlers_max = 1024;
     overlay_loop_.context().restart();
     for (int count = 0; count < handlers_max && overlay_loop_.context().poll_one() != 0;) ++count;

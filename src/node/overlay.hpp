@@ -104,7 +104,7 @@ class Overlay final : public LocalPeer,
     if (state_ == NodeState::active) peer_.send_to_gateway(peers_.intern(to), std::move(data));
   }
 
-  bool abandon_loans() { return peer_.scribe().abandon_loans(); }
+  bool abandon_direct_paths() { return peer_.scribe().abandon_direct_paths(); }
 
   // Adds a gateway's facts to the assessment. Null removes them.
   void set_gateway_probe(std::shared_ptr<GatewayProbe> probe) {

@@ -85,7 +85,7 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   config.scribe.flow = options.flow;
   config.scribe.set_budget(options.flow.budget_bytes);
   config.scribe.relay = options.relay;
-  config.scribe.borrows = options.sole_publisher_routes;
+  config.scribe.sends_directly = options.sole_publisher_routes;
   return config;
 }
 

@@ -18,8 +18,8 @@ RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
 }
 
 void RouteReport::add_to(Tree& tree) const {
-  if (!tree.sole_publisher.empty()) {
-    tree.routes = RouteState::sole_publisher;
+  // The root has said that publishers have direct paths.
+  if (tree.routes != RouteState::unknown) {
     std::uint64_t latest = 0;
     for (TreeNode& node : tree.nodes) {
       node.routed = node.member;

@@ -212,7 +212,7 @@ void TrafficSurvey::take_samples(const std::shared_ptr<Run>& run) {
 
 errc TrafficSurvey::answer(const durable::TrafficRequest& request, durable::TrafficReport& report) {
   const MonoTime now = node_.host.now();
-  peer::TrafficMeters& meters = memberships_.traffic();
+  peer::TrafficMeters& meters = memberships_.flow().traffic();
   if (request.count_for_ms() != 0) {
     if (meters.size() >= meters_max) return errc::limit;
     meters.try_emplace(request.survey(), now);

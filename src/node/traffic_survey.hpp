@@ -8,7 +8,7 @@
 
 #include "node/census_taker.hpp"
 #include "node/traffic.hpp"
-#include "overlay/peer/subscriptions/memberships.hpp"
+#include "overlay/peer/memberships/memberships.hpp"
 
 namespace canopy::node {
 

@@ -88,7 +88,11 @@ void TreeWalk::answered(std::size_t index, boost::system::error_code error,
     if (reply.round_trip_us != 0) node.round_trip = std::chrono::microseconds(reply.round_trip_us);
     if (is_root && reply.position) tree_.mode = GroupMode::ordered;
     if (is_root && reply.durable) tree_.mode = GroupMode::durable;
-    if (is_root && reply.loan) tree_.sole_publisher = env_.peers()[reply.loan.holder].name;
+    if (is_root && reply.direct_publishers.size() == 1) {
+      tree_.routes = RouteState::sole_publisher;
+      tree_.sole_publisher = env_.peers()[reply.direct_publishers.front()].name;
+    }
+    if (is_root && reply.direct_publishers.size() > 1) tree_.routes = RouteState::direct;
     note_sources(index, reply);
     if (reply.more_children) tree_.complete = false;
     for (PeerRef child : reply.children)

@@ -168,6 +168,14 @@ TEST_F(FollowerTest, ItIsToldThatTheRestDoesNotComeWhenTheMembershipEnds) {
   EXPECT_EQ(read(100), "lost 2 3 4 5-0 detached");
 }
 
+TEST_F(FollowerTest, AStopDuringAReplayIsNoLossForASubscriberThatReturns) {
+  history_.begin({epoch, 10});
+  follower_.subscription().returns = true;
+  ASSERT_TRUE(follower_.resume({epoch, 5}, &history_, translate_));
+  follower_.detach(errc::shutting_down);
+  EXPECT_EQ(read(100), "detached");
+}
+
 TEST_F(FollowerTest, AnotherOrderOfTheGroupMayBeginFurtherDown) {
   history_.begin({epoch, 10});
   come(11);

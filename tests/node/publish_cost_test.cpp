@@ -91,7 +91,7 @@ TEST(PublishCost, ALonePublishAllocatesAtMostSevenTimesBeforeItsFirstWrite) {
         return counter.name == "route.messages_numbered" && counter.value != 0;
       });
     };
-    // The first messages pass the root, until the publisher has its loan.
+    // The first messages pass the root, until the publisher has its direct path.
     for (bool is_direct = false; counts.size() < 200; is_direct = is_direct || sends_directly()) {
       std::promise<boost::system::error_code> done;
       // A thread that was preempted while it delivered the previous message has yet to allocate

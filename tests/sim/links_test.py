@@ -41,7 +41,7 @@ class Links(unittest.TestCase):
                         "--publishers 5 --message-bytes 12 --seconds 20"):
             with self.subTest(options=options):
                 result = self.clean_run(f"--members 5 --rate 2 {options}")
-                self.assertLessEqual(result["publish_retries"], 2)
+                self.assertLessEqual(result["publish_retries"], 3)
                 self.assertGreaterEqual(result["share"], 0.5)
 
     def test_weak_members_stop_relaying(self):

@@ -49,8 +49,8 @@ class MoreSeeds(unittest.TestCase):
     def test_seeds_that_once_failed_with_whole_peers(self):
         seeds = [(348, "the checker overlooked that a live subscriber resumed in a log"),
                  (1148, "an announcement's time in transit hid a missed message"),
-                 (1738, "a new loan postponed for ever the retry that it waited for"),
-                 (1792, "no root heard of a loan that had ended in a partition"),
+                 (1738, "a new path postponed for ever the retry that it waited for"),
+                 (1792, "no root heard of a path that had ended in a partition"),
                  (630675, "a replica forgot the root that had failed"),
                  (710153, "a stopping peer completed a join without a position"),
                  (711479, "a stopping peer kept its loss reports"),
@@ -62,7 +62,7 @@ class MoreSeeds(unittest.TestCase):
                  (800363, "an owner that only the root had forgotten stayed alive"),
                  (800642, "a long partition hid an ordered group from a publisher"),
                  (820299, "a witness never repeated a notice to a quiet peer"),
-                 (820353, "a loan ended where no root could account for it"),
+                 (820353, "a path ended where no root could account for it"),
                  (910020, "one unconfirmed change cast doubt on confirmed ones"),
                  (94100364, "three quick reigns hid a change of root from a member"),
                  (94100369, "a publisher bypassed the root after a late join"),
@@ -76,6 +76,7 @@ class MoreSeeds(unittest.TestCase):
                  (91821, "the checker expected a report from a peer outside the tree"),
                  (93477, "a log's worker joined in a partition, and missed a subject"),
                  (94926, "a simulated client forgot its absence at a stopping peer"),
+                 (559, "a rival root that had only direct paths counted as unused"),
                  (618, "a peer stopped collecting jobs while a log was still storing some")]
         for seed, fault in sample(seeds):
             result = fuzz("--whole", "--no-clients", "--seeds", str(seed))

@@ -82,7 +82,6 @@ struct FuzzCommand {
   bool turnover = false;
   bool names = false;
   bool streams = false;
-  bool strict = false;
   bool no_clients = false;
   bool plans = false;
   std::string seeds;

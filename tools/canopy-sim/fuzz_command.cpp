@@ -39,7 +39,7 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 }
 
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
-  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}{5}{6}", seed,
+  return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}{5}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
                      command.names      ? " --names"
                      : command.streams  ? " --streams"
@@ -47,8 +47,7 @@ std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
                      : command.patterns ? " --whole"
                      : command.overload ? " --overload"
                                         : "",
-                     command.plans ? " --plans" : "", command.no_clients ? " --no-clients" : "",
-                     command.strict ? " --strict" : "");
+                     command.plans ? " --plans" : "", command.no_clients ? " --no-clients" : "");
 }
 
 sim::FuzzOptions options_of(const FuzzCommand& command, std::uint64_t seed, std::ostream* trace) {
@@ -62,7 +61,6 @@ sim::FuzzOptions options_of(const FuzzCommand& command, std::uint64_t seed, std:
           .turnover_only = command.turnover,
           .names_only = command.names,
           .without_clients = command.no_clients,
-          .strict = command.strict,
           .streams_only = command.streams};
 }
 

@@ -429,7 +429,6 @@ void add_fuzz_command(cli::Command program, int& status) {
               "Check instead that groups keep their rights and modes in cuts and power failures");
   parser.flag("--streams", command->streams,
               "Check instead that the streams of live publishers lose, repeat and report nothing");
-  parser.flag("--strict", command->strict, "Apply the rules of --streams to whole peers too");
   parser.flag("--no-clients", command->no_clients,
               "Let all applications embed their peers, instead of using daemons too");
   parser.flag("--plans", command->plans, "Use relay plans for all traffic, however little");

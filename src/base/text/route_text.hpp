@@ -20,8 +20,9 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
               "publishers send straight to some subscribers, and through the tree for those that "
               "need positions"};
     case RouteState::needs_positions:
-      return {"needs_positions",
-              "none, because the subscribers use positions and there is no sole publisher"};
+      return {
+          "needs_positions",
+          "none, because the subscribers use positions and no publisher has a route at present"};
     case RouteState::created: return {"created", "none, because the group was created"};
     case RouteState::disabled:
       return {"disabled", "none, because a peer limits publish rates or who may create groups"};

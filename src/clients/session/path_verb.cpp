@@ -34,7 +34,7 @@ std::pair<std::string_view, std::string_view> describe_way(const delivery::Way& 
   return {"tree", "to the name's group, if it has one"};
 }
 
-// Only the group's root knows of a sole publisher, and of a creation that no pattern concerns.
+// Only the group's root knows of direct paths, and of a creation that no pattern concerns.
 RouteStateText describe_known_routes(const delivery::Way& way) {
   if (way.path == delivery::Path::created_group) return describe_routes(RouteState::created);
   if (way.skips_group()) return {"no_group", "none, because nobody has joined the name itself"};

@@ -38,6 +38,9 @@ struct Backlog {
   StreamPosition position;  // after the last event received; stored with that event
   std::string cursor;       // the same; with a log, the name of the bridge's consumer instead
   StreamPosition stored_position;
+  // The queue has one of these two cursors, depending on whether the latest part has arrived.
+  std::string stored_cursor;
+  std::string sent_cursor;
   std::uint64_t lost = 0;                   // in addition to the queue's count
   std::shared_ptr<BacklogMark::Hold> mark;  // active while anything is not stored
 };

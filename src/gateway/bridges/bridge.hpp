@@ -127,7 +127,10 @@ struct Bridges::Bridge : Backlog {
   void complete_part() {
     const Part part = *sending;
     sending.reset();
-    if (part.position != StreamPosition{}) stored_position = part.position;
+    if (part.position != StreamPosition{}) {
+      stored_position = part.position;
+      stored_cursor = sent_cursor;
+    }
     erase_first(part.messages);
     lost -= part.lost;
     if (part.messages != 0) progress_at = net::mono_now();

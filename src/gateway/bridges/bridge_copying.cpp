@@ -130,6 +130,7 @@ queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
   if (action.multicasts.size() == bridge.received.size()) {
     action.position = bridge.position;
     action.cursor = bridge.cursor;
+    bridge.sent_cursor = bridge.cursor;
   }
   bridge.sending = Bridge::Part{action.multicasts.size(), bridge.lost, action.position};
   bridge.has_news = false;

@@ -64,6 +64,8 @@ Backlog empty_backlog(const queue::Bridge& known, const std::string& cluster) {
   backlog.position = known.position;
   backlog.cursor = known.cursor;
   backlog.stored_position = known.position;
+  backlog.stored_cursor = known.cursor;
+  backlog.sent_cursor = known.cursor;
   return backlog;
 }
 

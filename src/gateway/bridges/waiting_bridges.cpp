@@ -18,7 +18,8 @@ std::optional<Backlog> WaitingBridges::take(const queue::Bridge& known) {
     const Backlog& backlog = entry->second.backlog;
     // The last part may have been stored without an answer. The queue then drops its repeats.
     const bool continues =
-        known.position == backlog.stored_position || known.position == backlog.position;
+        (known.position == backlog.stored_position && known.cursor == backlog.stored_cursor) ||
+        (known.position == backlog.position && known.cursor == backlog.sent_cursor);
     if (backlog.subscription && continues)
       return std::move(entries_.extract(entry).mapped().backlog);
   }

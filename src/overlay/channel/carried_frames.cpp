@@ -71,7 +71,7 @@ bool CarriedFrames::on_multicast(const wire::Multicast& message) {
   if (load->batch.count == 0) {
     const auto end = loads_.lower_bound({publisher, load->oldest});
     for (auto next = loads_.lower_bound({publisher, 0}); next != end;) next = drop_load(next);
-    if (!load->loans.header.empty()) host_.scribe.receive(publisher, load->loans);
+    if (!load->direct.header.empty()) host_.scribe.receive(publisher, load->direct);
     return true;
   }
   const bool is_new = loads_.try_emplace({publisher, load->number}, KeptLoad{load->batch}).second;

@@ -1,7 +1,7 @@
 // The receiving side of carriers (carrier.hpp). It holds a channel's frames until their loads have
 // come, and passes them to the Receiver in order. If a load does not come, the channel is refused,
-// and its publisher sends the messages themselves. The records of loans go straight to Scribe.
-// Not thread-safe.
+// and its publisher sends the messages themselves. The records of direct paths go straight to
+// Scribe. Not thread-safe.
 #pragma once
 
 #include "base/fifo.hpp"

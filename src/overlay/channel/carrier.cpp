@@ -250,7 +250,7 @@ void Carrier::start() {
   for (auto& [peer, recipient] : recipients_) invite(peer, recipient);
 }
 
-// Channels and loans send directly what is then missing.
+// Channels and direct paths send directly what is then missing.
 void Carrier::stop() {
   for (auto& [peer, recipient] : recipients_)
     if (recipient.standing != Standing::outside) dismiss(peer, recipient);

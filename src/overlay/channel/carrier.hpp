@@ -2,8 +2,8 @@
 //
 // The carrier is an internal group whose name is chosen so that this peer is its root, and its
 // relay plan starts here. It multicasts loads (loads.hpp) to the peers that want a fair part of
-// them. Channels and loans stay in charge of order, receipts and retries. carried_frames.hpp is the
-// receiving side, and ../README.md has the rules. Not thread-safe.
+// them. Channels and direct paths stay in charge of order, receipts and retries. carried_frames.hpp
+// is the receiving side, and ../README.md has the rules. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -11,7 +11,7 @@
 
 #include "overlay/channel/loads.hpp"
 #include "overlay/interest/host.hpp"
-#include "overlay/scribe/common/loan_carrier.hpp"
+#include "overlay/scribe/common/path_carrier.hpp"
 #include "overlay/scribe/common/recent_bytes.hpp"
 
 namespace canopy::channel {
@@ -20,7 +20,7 @@ namespace canopy::channel {
 inline constexpr int carrier_lifetime = 10;
 inline constexpr int carrier_reviews_per_heartbeat = 4;
 
-class Carrier final : public scribe::LoanCarrier {
+class Carrier final : public scribe::PathCarrier {
  public:
   explicit Carrier(const interest::Host& host) : host_(host) {}
 

@@ -3,7 +3,8 @@
 namespace canopy::channel {
 namespace {
 
-// A prefix is a u64 and a u32. A load for channels starts with one, and a load for loans with two.
+// A prefix is a u64 and a u32. A load for channels starts with one, and a load for direct paths
+// with two.
 constexpr std::size_t load_prefix_size = sizeof(std::uint64_t) + sizeof(std::uint32_t);
 
 char* write_prefix(char* to, std::uint64_t number, std::size_t size) {
@@ -33,7 +34,7 @@ std::optional<Load> parse_load(const Buffer& body) {
   }
   std::uint32_t size = 0;
   if (!take_prefix(rest, load.oldest, size) || size > rest.size()) return std::nullopt;
-  load.loans = {rest.slice(0, size), rest.slice(size, rest.size() - size)};
+  load.direct = {rest.slice(0, size), rest.slice(size, rest.size() - size)};
   return load;
 }
 

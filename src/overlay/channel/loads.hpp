@@ -1,7 +1,8 @@
 // Collects the messages for a carrier into loads, which are numbered in the order of sending.
 //
 //     for channels:  u64 number | u32 count | named batch
-//     for loans:     u64 number | u32 0 | u64 oldest | u32 size | header of a LoanData | its body
+//     for direct paths:     u64 number | u32 0 | u64 oldest | u32 size | header of a DirectData |
+//     its body
 //
 // No channel will refer to a load before `oldest` again. The second form may also be empty.
 // No I/O.
@@ -9,7 +10,7 @@
 
 #include <optional>
 
-#include "overlay/wire/loan_messages.hpp"
+#include "overlay/wire/direct_messages.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::channel {
@@ -20,12 +21,12 @@ struct LoadPlace {
   std::uint16_t index = 0;
 };
 
-// A load for channels has a batch. One for loans has `oldest` and `loans` instead.
+// A load for channels has a batch. One for direct paths has `oldest` and `direct` instead.
 struct Load {
   std::uint64_t number = 0;
   wire::Batch batch = {};
   std::uint64_t oldest = 0;
-  wire::LoanData loans = {};
+  wire::DirectData direct = {};
 };
 
 // Returns nothing if the body is malformed.
@@ -43,7 +44,7 @@ std::optional<Buffer> select_messages(const wire::Batch& load, std::uint32_t fir
 class LoadWriter {
  public:
   LoadPlace add(const wire::NamedEntry& entry);
-  // Adds a record of a loan, and returns the number of its load.
+  // Adds a record of a direct path, and returns the number of its load.
   std::uint64_t add_record(std::string_view record, std::string_view body);
   void set_oldest(std::uint64_t load) noexcept { oldest_ = load; }
 

@@ -319,7 +319,7 @@ Parts::Received Parts::select(const wire::Batch& batch, const Recipient& recipie
   Received received{allowed.count() == 0 ? wire::Batch{} : allowed.finish()};
   if (dropped == 0 && !has_withheld) return received;
   ++missed_reports_;
-  received.lost = has_withheld ? 0 : dropped;
+  received.lost = dropped;
   return received;
 }
 

@@ -167,9 +167,6 @@ class Parts {
   void on_lost(const Id& group);
   void on_detached(const Id& group) { replicator_.on_detached(group); }
   void on_data(PeerRef from, const wire::InterestData& data);
-  void loan_unaccounted(const wire::GroupName& name) {
-    missed_.published().note_skipped(interest::hash_name(name.creator, name.name), host_.env.now());
-  }
   void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
   void unreachable(PeerRef peer) {
     distributor_.dispatcher().channels().unreachable(peer);

@@ -321,6 +321,14 @@ void Advertiser::report_late_members(const Filter& filter) {
   for (const Id& id : missed) on_missed_(id);
 }
 
+// Whether another peer had put the group into the table well before then, and ahead of every
+// filter. Publishers have then been sending to the group.
+bool Advertiser::was_listed(const wire::GroupName& name, MonoTime time) const {
+  const std::uint64_t hash = hash_name(name.creator, name.name);
+  return !table_.members_of(hash, time - host_.heartbeat(), name_flag::known).empty() &&
+         table_.members_of(hash, never, name_flag::overtaken | name_flag::waived).empty();
+}
+
 void Advertiser::announce_matching(const std::vector<Filter>& texts) {
   const MonoTime seen_at = host_.env.now();
   std::vector<Id> matched;
@@ -364,7 +372,9 @@ void Advertiser::announce_matching(const std::vector<Filter>& texts) {
       const bool is_late =
           member && ((counts && counts->waived_until != MonoTime::min()) ||
                      (!matches_.empty() && std::ranges::any_of(matches_.back()->routes, is_old)));
-      if (!is_late && std::ranges::none_of(matches_, &Targets::skips_groups)) continue;
+      if (!is_late &&
+          (was_listed(name, seen_at) || std::ranges::none_of(matches_, &Targets::skips_groups)))
+        continue;
       add_flag(id, name_flag::overtaken);
       if (member) on_missed_(id);
     }
@@ -382,6 +392,7 @@ void Advertiser::report_ended(const pb::Filter& ended) {
     const auto group = groups_.find(id);
     if (group == groups_.end() || !group->second.member || group->second.member_since >= ended_at)
       continue;
+    if (was_listed(group->second.name, host_.env.now())) continue;
     group->second.member_since = host_.env.now();
     on_missed_(id);
   }

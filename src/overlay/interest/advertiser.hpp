@@ -122,6 +122,7 @@ class Advertiser final : public Changes::Owner {
   // Announces the groups that these filters match.
   void announce_matching(const std::vector<Filter>& texts);
   void report_late_members(const Filter& filter);
+  bool was_listed(const wire::GroupName& name, MonoTime time) const;
   std::uint32_t waiver_flags(const Id& id, const Group& group);
   void check_members_for_waivers();
   void add_flag(const Id& id, std::uint32_t flag);

@@ -27,7 +27,8 @@ std::uint32_t Advertiser::waiver_flags(const Id& id, const Group& group) {
     if (!waivers_.is_checked(id)) {
       const bool is_new = waivers_.request_check(id);
       if (is_new) host_.env.wake_after({});
-    } else if (host_.scribe.retire_positions(id)) {
+    } else if (host_.scribe.is_root(id)) {
+      host_.scribe.expire_positions(id);
       return name_flag::waived;
     }
   }

@@ -248,7 +248,7 @@ void GroupAdmin::access(const GroupName& group,
 
 void GroupAdmin::restrictions(const GroupName& group,
                               const std::shared_ptr<Promise<GroupDefinition>>& done) {
-  if (node_.scribe().holds_loan(scribe::group_id(node_.full_name(group), Id::bits)))
+  if (node_.scribe().has_direct_path(scribe::group_id(node_.full_name(group), Id::bits)))
     return done->complete({}, GroupDefinition{});
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name)) return;

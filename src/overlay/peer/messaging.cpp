@@ -76,7 +76,7 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
     break_chain(options.chain);
     return done->report({offset, batch.count, error});
   }
-  for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
+  for (auto& [survey, meter] : memberships_.flow().traffic()) meter.count(name, batch);
   const BatchObserverRef storing = peer::store_before_reporting(memberships_.catalogs(), name,
                                                                 batch, offset, options.token, done);
   const BatchObserverRef& observer = storing ? storing : done;
@@ -215,7 +215,7 @@ void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t
     return done->report({offset, batch.count, error});
   if (node_.is_closed(name))
     return done->report({offset, batch.count, OperationContext::closed_name_error()});
-  for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
+  for (auto& [survey, meter] : memberships_.flow().traffic()) meter.count(name, batch);
   const auto finish = [this, done, offset](const scribe::AnycastOutcome& outcome) {
     PublishResult first;
     first.id = to_message_id(outcome.id);
@@ -237,7 +237,7 @@ void Messaging::request(const GroupName& group, const Payload& payload,
   if (node_.refuse(done, &name) || node_.refuse_closed(done, name)) return;
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
   if (!body) return done->fail(body.error());
-  for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, {*body, 1});
+  for (auto& [survey, meter] : memberships_.flow().traffic()) meter.count(name, {*body, 1});
   scribe::RequestTerms terms;
   terms.to_all = options.to == Audience::all;
   terms.within = bounded(options.within);

@@ -7,10 +7,10 @@
 
 #include "overlay/peer/common/batch_outcome.hpp"
 #include "overlay/peer/common/peer_info_cache.hpp"
+#include "overlay/peer/memberships/pattern_subscriptions.hpp"
+#include "overlay/peer/memberships/queue_members.hpp"
 #include "overlay/peer/offline_hold.hpp"
 #include "overlay/peer/publish_gate.hpp"
-#include "overlay/peer/subscriptions/pattern_subscriptions.hpp"
-#include "overlay/peer/subscriptions/queue_members.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::node {

@@ -64,7 +64,8 @@ void Peer::depart(const std::function<void()>& leaving) {
 // returns to this peer's next process could not fetch them.
 void Peer::interrupt_subscribers(const std::function<void()>& then, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
-  if (memberships_.has_cursors() && host_.now() < deadline && scribe().awaits_own_messages()) {
+  if (memberships_.cursors().are_in_use() && host_.now() < deadline &&
+      scribe().awaits_own_messages()) {
     host_.after(departure_poll_interval,
                 [this, then, deadline] { interrupt_subscribers(then, deadline); });
     return;
@@ -110,7 +111,7 @@ MonoTime Peer::resumers_expected_until(MonoTime stopping_since) {
   const Duration heartbeat = scribe().config().heartbeat_interval;
   const bool misses_restarts =
       pastry().leaf_set().full() && !is_transient(context_.peers[pastry().self()]);
-  return std::max({memberships_.interrupted_at() + 2 * heartbeat,
+  return std::max({memberships_.cursors().interrupted_at() + 2 * heartbeat,
                    scribe().neighbor_returned_at() + 3 * heartbeat,
                    misses_restarts ? stopping_since + 2 * heartbeat : MonoTime::min()});
 }

@@ -71,12 +71,11 @@ class Peer final : private scribe::Events {
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
   void surveyed(const Id& group, const scribe::recovery::SurveyReply& reply) override {
-    memberships_.surveyed(group, reply);
+    memberships_.cursors().surveyed(group, reply);
   }
   void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at) override {
-    memberships_.fetched(group, page, made_at);
+    memberships_.cursors().fetched(group, page, made_at);
   }
-  void loan_unaccounted(const wire::GroupName& name) override { interest_.loan_unaccounted(name); }
   void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
   bool is_log_subject(const wire::GroupName& name) override {
     return interest_.is_log_subject(name);
@@ -85,9 +84,9 @@ class Peer final : private scribe::Events {
     interest_.on_data(from, data);
   }
   void gateway_data(PeerRef from, const wire::GatewayData& data) override;
-  bool allows_loans() override { return interest_.index().uses_routes(); }
-  scribe::LoanCarrier* carrier() override { return &interest_.carrier(); }
-  bool expects_loans() override { return true; }
+  bool allows_direct_paths() override { return interest_.index().uses_routes(); }
+  scribe::PathCarrier* carrier() override { return &interest_.carrier(); }
+  bool expects_direct_paths() override { return true; }
   void request_end_of_turn() override;
   PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
   bool stores(const Id& group, const wire::GroupName& name) override {
@@ -100,22 +99,24 @@ class Peer final : private scribe::Events {
   void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
   void root_is_slow(const wire::GroupName& group, PeerRef root) override;
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
-    return memberships_.slow_subscribers(group);
+    return memberships_.flow().slow_subscribers(group);
   }
   std::uint64_t routed_messages(const Id& group) override {
     return memberships_.routed_messages(group);
   }
   scribe::AnycastRoom anycast_room(const Id& group, bool wants_reply, bool notify) override {
-    return memberships_.anycast_room(group, wants_reply, notify);
+    return memberships_.takers().anycast_room(group, wants_reply, notify);
   }
   std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch,
                                              std::uint32_t count) override {
-    return memberships_.anycast_batch(batch, count);
+    return memberships_.takers().anycast_batch(batch, count);
   }
   void presence(const Id& group, const scribe::Presence& presence) override;
-  bool anycast(const wire::Anycast& message) override { return memberships_.anycast(message); }
+  bool anycast(const wire::Anycast& message) override {
+    return memberships_.takers().anycast(message);
+  }
   bool hold_request(const wire::Anycast& request) override {
-    return memberships_.hold_request(request);
+    return memberships_.takers().hold_request(request);
   }
   bool take_back_request(const wire::MessageId& id) override {
     return memberships_.requests().take_back(id);

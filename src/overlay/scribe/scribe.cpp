@@ -85,7 +85,8 @@ void Scribe::written(const Id& group, std::uint64_t epoch, std::uint64_t version
 }
 
 void Scribe::leave(const Id& group) {
-  if (const Group* lent = parts_->enrolled(group)) parts_->loans->enrolments().leave(*lent);
+  if (const Group* direct = parts_->with_paths(group)) parts_->paths->receiving().leave(*direct);
+  parts_->table.last_direct.forget(group);
   parts_->operation()->tree.leave(group);
 }
 
@@ -185,9 +186,9 @@ std::optional<Presence> Scribe::presence(const Id& group) const {
 void Scribe::last(const Id& group, LastCompletion done) {
   const auto parts = parts_->operation();
   parts->roots.require_root(group);
-  const Group* lent = parts->enrolled(group);
-  if (!lent) return parts->last.ask(group, std::move(done));
-  parts->loans->enrolments().fetch_last(*lent, group, [=, this](bool is_known) {
+  const Group* direct = parts->with_paths(group);
+  if (!direct) return parts->last.ask(group, std::move(done));
+  parts->paths->receiving().fetch_last(*direct, group, [=, this](bool is_known) {
     if (is_known) return parts_->last.ask(group, done);
     parts_->core.upcalls.call([done] { done(errc::timed_out, std::nullopt); });
   });
@@ -208,8 +209,7 @@ void Scribe::set_subscribers_drop(const Id& id, bool drop) {
   if (drop && (is_user_group(*group->name()) || is_filter_group(*group->name())))
     parts->core.has_had_dropping_subscribers = true;
   parts->table.members_changed(id);
-  if (group->loan() && group->is_member())
-    parts->loans->enrolments().report(*group, id, group->loan());
+  if (parts->with_paths(id)) parts->paths->receiving().policy_changed(*group, id);
 }
 
 bool Scribe::ignores_subscribers(const Id& id) const {
@@ -219,27 +219,13 @@ bool Scribe::ignores_subscribers(const Id& id) const {
 
 wire::Position Scribe::position(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->order ? group->position() : wire::Position{0, stream(id).latest};
+  return group ? group->position() : wire::Position{};
 }
 
 void Scribe::expire_positions(const Id& id) {
-  Group* group = parts_->table.find(id);
-  if (!group || group->standing() != Standing::root) return;
-  parts_->recoveries->ledgers().note_gap(*group, id);
-  if (group->is_lent()) return parts_->loans->lender().expire_positions_afterwards(*group, id);
-  parts_->losses.expire_positions(*group, id);
-}
-
-bool Scribe::retire_positions(const Id& id) {
-  Group* group = parts_->table.find(id);
-  if (!group || group->standing() != Standing::root) return false;
-  if (group->loan()) parts_->loans->lender().recall(*group, id);
-  if (group->is_lent()) return false;
-  for (int change = 0; change < 2; ++change) {
-    parts_->losses.begin_reign(*group, id, group->last_number);
-    parts_->losses.announce_reign(id);
-  }
-  return true;
+  const Group* group = parts_->table.find(id);
+  if (group && group->standing() == Standing::root)
+    parts_->recoveries->ledgers().note_bypass(*group, id);
 }
 
 bool Scribe::was_left(const Id& id) const {
@@ -260,19 +246,12 @@ void Scribe::doubt_last(const Id& id, MonoTime bypassed_until) {
   const Group* group = parts_->table.find(id);
   if (!group || group->standing() != Standing::root || group->order) return;
   LastStore& last = parts_->table.last;
-  if (count_of(group->last_number) == 0 || last.passed_at(id) <= bypassed_until) last.forget(id);
-}
-
-wire::StreamState Scribe::stream(const Id& id) const {
-  const Group* group = parts_->table.find(id);
-  if (parts_->enrolled(id) && !parts_->loans->enrolments().is_in_step(*group)) return {};
-  return group ? LossReports::state(*group) : wire::StreamState{};
+  if (last.passed_at(id) <= bypassed_until) last.forget(id);
 }
 
 bool Scribe::has_unreported_loss(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && ((group->losses && !group->losses->is_settled()) || group->recovery.has_doubt ||
-                   (group->recovery.inbox && group->recovery.inbox->has_holes()));
+  return group && parts_->recoveries->receiver().is_behind(*group, id);
 }
 
 std::uint64_t Scribe::count_retained(MonoTime since) const {
@@ -285,27 +264,9 @@ Scribe::Retained Scribe::retained() const {
   return {history.bytes(), history.coverage(parts_->core.now())};
 }
 
-bool Scribe::backdate_join(const Id& id, MonoTime since) {
-  Group* group = parts_->table.find(id);
-  return group && parts_->operation()->recoveries->receiver().backdate(*group, id, since);
-}
-
-void Scribe::mark_start(const Id& id) {
-  Group* group = parts_->table.find(id);
-  if (!group) return;
-  parts_->recoveries->receiver().note_resume(*group);
-  if (parts_->enrolled(id))
-    return parts_->operation()->loans->enrolments().survey_start(*group, id);
-  parts_->operation()->recoveries->receiver().survey_start(*group, id);
-}
-
 bool Scribe::recovers(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->is_member() && group->recovers() && !group->orders.durable;
-}
-
-void Scribe::note_pattern(const Id& id) {
-  if (Group* group = parts_->table.find(id)) group->local.feeds_pattern = true;
+  return group && group->is_member() && group->recovers();
 }
 
 void Scribe::survey(const Id& id, std::uint64_t number) {
@@ -370,8 +331,7 @@ void Scribe::depart() {
 void Scribe::drain_roots() {
   for (const Id& id : parts_->flow.busy_groups()) {
     Group* group = parts_->table.find(id);
-    if (group && group->standing() == Standing::root && !group->is_lent() &&
-        !group->children.empty())
+    if (group && group->standing() == Standing::root && !group->children.empty())
       parts_->flow.drain(*group, id);
   }
 }
@@ -384,10 +344,10 @@ bool Scribe::are_roots_drained() const {
   });
 }
 
-bool Scribe::holds_loan(const Id& group) const {
-  const loan::Borrower::Loan* loan =
-      parts_->loans ? parts_->loans->borrower().find(group) : nullptr;
-  return loan && loan->phase == loan::Borrower::Phase::numbering;
+bool Scribe::has_direct_path(const Id& group) const {
+  const direct::Publishing::Path* path =
+      parts_->paths ? parts_->paths->publishing().find(group) : nullptr;
+  return path && path->phase == direct::Publishing::Phase::sending;
 }
 
 PeerRef Scribe::root_of(const Id& id) const {
@@ -404,17 +364,17 @@ std::optional<wire::Multicast> Scribe::kept_last(const Id& group) const {
   return message;
 }
 
-bool Scribe::abandon_loans() {
-  if (!parts_->loans || parts_->loans->borrower().size() == 0) return false;
-  parts_->loans->borrower().abandon_all();
-  parts_->loans->flush();
+bool Scribe::abandon_direct_paths() {
+  if (!parts_->paths || parts_->paths->publishing().size() == 0) return false;
+  parts_->paths->publishing().abandon_all();
+  parts_->paths->flush();
   return true;
 }
 
 bool Scribe::departed() const {
   return parts_->core.departing && parts_->table.groups.empty() && !parts_->tracking.waiting() &&
-         (!parts_->loans ||
-          (parts_->loans->borrower().size() == 0 && parts_->loans->is_flushed())) &&
+         (!parts_->paths ||
+          (parts_->paths->publishing().size() == 0 && parts_->paths->is_flushed())) &&
          (parts_->departure_deadline == never ||
           (!parts_->plans.has_backlog() && !parts_->roots.has_copies_to_send()));
 }
@@ -434,7 +394,7 @@ void Scribe::receive(PeerRef from, wire::Message message) {
       (multicast->omitted > multicast->sequence || !parts_->table.kept.restore(*multicast)))
     return;
   if (multicast) parts_->flow.on_data(from, multicast->group, multicast->body.size());
-  if (const auto* data = get_if<wire::LoanData>(&message); data && !data->body.empty())
+  if (const auto* data = get_if<wire::DirectData>(&message); data && !data->body.empty())
     parts_->flow.on_data(from, {}, data->body.size());
   if (const auto* data = get_if<wire::InterestData>(&message); data && !data->body.empty())
     parts_->flow.on_data(from, {}, data->body.size());
@@ -460,7 +420,7 @@ void Scribe::tick() {
     parts.roots.abandon_handovers();
     parts.tree.leave_all();
     parts.tracking.give_up_all();
-    if (parts.loans) parts.loans->borrower().abandon_all();
+    if (parts.paths) parts.paths->publishing().abandon_all();
   }
   flush();
   MonoTime next = parts.departure_deadline;
@@ -479,7 +439,7 @@ void Scribe::unreachable(PeerRef peer) {
   parts_->anycasts.unreachable(peer);
   parts_->taker.peer_failed(peer);
   parts_->plans.unreachable(peer);
-  if (parts_->loans) parts_->loans->unreachable(peer);
+  if (parts_->paths) parts_->paths->unreachable(peer);
   if (parts_->recoveries.exists()) parts_->recoveries->source().unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
@@ -500,7 +460,7 @@ void Scribe::flush() {
 Crowding& Scribe::crowding() { return crowding_of(parts_->core); }
 
 void Scribe::end_turn() {
-  if (parts_->loans) parts_->loans->borrower().end_turn();
+  if (parts_->paths) parts_->paths->publishing().end_turn();
   flush();
 }
 
@@ -546,6 +506,11 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
   return view;
 }
 
+bool Scribe::is_member(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  return group && group->is_member();
+}
+
 bool Scribe::is_root(const Id& id) const {
   const Group* group = parts_->table.find(id);
   return group && group->serves_as_root();
@@ -567,12 +532,9 @@ const OrderHistory* Scribe::history(const Id& id) const {
   return group && group->order ? &group->order->stream.history() : nullptr;
 }
 
-bool Scribe::may_join(const Id& id, const TokenKey& key, bool key_only) const {
+bool Scribe::restricts_joining(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  if (!group || !restricts_joining(group->list())) return true;
-  const wire::Grant& grant = group->list()->join;
-  return (!key_only && grants(grant, parts_->core.env.peers().id(parts_->core.self))) ||
-         (key && grants(grant, key->public_key()));
+  return group && scribe::restricts_joining(group->list());
 }
 
 bool Scribe::is_durable(const Id& id) const {
@@ -631,7 +593,6 @@ void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
 void Scribe::peer_returned(PeerRef peer) {
   parts_->publisher.peer_returned(peer);
   parts_->roots.peer_returned(peer);
-  if (parts_->loans) parts_->loans->peer_returned();
 }
 
 void Scribe::isolation_ended(MonoTime began) { parts_->roots.isolation_ended(began); }
@@ -639,7 +600,7 @@ void Scribe::isolation_ended(MonoTime began) { parts_->roots.isolation_ended(beg
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;
   parts.core.ring_changes.peer_ended(parts.core.now());
-  parts.roots.unlist_publisher(peer);
+  parts.roots.publishers().remove(peer);
   parts.for_each([&]<class Part>(Part& part) {
     // Roots tells RootSearch, and Tracking must come after the tree.
     if constexpr (!part_is<Part, RootSearch, Tracking> && requires { part.peer_failed(peer); })

@@ -86,7 +86,7 @@ class Scribe final : public pastry::Application {
   void break_chain(std::uint64_t chain);
   // See Events::defers_ack().
   void acknowledge(const wire::MessageId& message);
-  // Events::ready_to_publish would now agree.
+  // PublishTerms::may_leave would now agree.
   void resume_publishing(const Id& group);
   // Makes this node the holder of a stored batch (state/kept_bodies.hpp), if it has room.
   bool keep_body(const Id& group, const wire::MessageId& last, Buffer body, std::uint32_t count);
@@ -123,7 +123,7 @@ class Scribe final : public pastry::Application {
   // What watchers were told last; nothing before the first time.
   std::optional<Presence> presence(const Id& group) const;
   // The group's latest message, for a member of it. Done within Config::last_timeout, or three
-  // times that under a loan.
+  // times that if the group has direct paths.
   void last(const Id& group, LastCompletion done);
 
   // --- Flow control and resuming, for this node's subscribers ---
@@ -134,21 +134,18 @@ class Scribe final : public pastry::Application {
   // while it is late (common/receiver_pace.hpp).
   void set_subscribers_drop(const Id& id, bool drop);
   bool ignores_subscribers(const Id& group) const;
-  // The latest position of an ordered group; in a best-effort one, epoch 0 and a loss number.
+  // The latest position of an ordered group.
   wire::Position position(const Id& group) const;
-  wire::StreamState stream(const Id& group) const;
   // At the root of a best-effort group: resuming from any position so far gives an unknown loss.
   void expire_positions(const Id& group);
-  // The same without a loss report to the members. Returns false unless this node serves as root.
-  bool retire_positions(const Id& group);
   // At the root: whether all members have left the group at some time, and so may resume.
   bool was_left(const Id& group) const;
   // At the root: this message has bypassed the tree, and is the group's last one.
   void keep_last(wire::Multicast message);
   // A route may have taken a later message with it. Nothing happens if the tree has had one since
-  // retire_positions(), and after publishers were last allowed to bypass this root.
+  // publishers were last allowed to bypass this root.
   void doubt_last(const Id& id, MonoTime bypassed_until);
-  // Whether a best-effort group has a hole or a change of root that is still to be reported.
+  // Whether this member may lack messages that it has yet to fetch or report.
   bool has_unreported_loss(const Id& group) const;
   // Identifies the access list that this peer has for the group; 0 if it has none.
   std::uint64_t access_version(const Id& group) const;
@@ -172,20 +169,13 @@ class Scribe final : public pastry::Application {
   // Config::departure_timeout, which many groups extend. Pastry's goodbye comes after that.
   void depart();
   bool departed() const;
-  // For a node that ends without departing. Returns whether it had any loans to give back.
-  bool abandon_loans();
+  // For a node that ends without departing. Returns whether it had any paths to withdraw.
+  bool abandon_direct_paths();
   // Before depart(): the busy groups of this root take no more publishes.
   void drain_roots();
   bool are_roots_drained() const;
-  // Just after a join: also brings the messages since that time, or reports their loss. Returns
-  // false if it cannot.
-  bool backdate_join(const Id& group, MonoTime since);
-  // Just after a join that resumes: keeps a later recovery from bringing earlier messages again.
-  void mark_start(const Id& group);
   // Whether this node is a member of a best-effort group whose publishers keep their messages.
   bool recovers(const Id& group) const;
-  // The membership serves a pattern, so a durable group's lost messages are fetched too.
-  void note_pattern(const Id& group);
   // For subscribers that resume. Events::surveyed and Events::fetched bring the answers, if any.
   void survey(const Id& group, std::uint64_t number);
   void fetch(const recovery::Fetch& fetch);
@@ -206,8 +196,8 @@ class Scribe final : public pastry::Application {
   Retained retained() const;
   // How many of them were published since then.
   std::uint64_t count_retained(MonoTime since) const;
-  // Whether this node numbers the group's messages. Such a group has no join or publish list.
-  bool holds_loan(const Id& group) const;
+  // Whether this node sends straight to the members. Such a group has no join or publish list.
+  bool has_direct_path(const Id& group) const;
   // As far as this node's place in the tree tells; empty if it has none.
   PeerRef root_of(const Id& group) const;
   std::optional<wire::Multicast> kept_last(const Id& group) const;
@@ -250,14 +240,15 @@ class Scribe final : public pastry::Application {
   std::size_t group_count() const;
   std::optional<GroupView> view(const Id& group) const;
   // Parts of view(). The path is valid until the next call, and outlasts the loss of the parent.
+  bool is_member(const Id& group) const;
   bool is_root(const Id& group) const;
   PeerRef parent(const Id& group) const;
   const wire::Peers& root_path(const Id& group) const;
   // What is kept of an ordered group, for members that are not as far yet; null
   // if the group is not ordered. Not longer than until the next call.
   const OrderHistory* history(const Id& group) const;
-  // Whether the group's access list, as this node knows it, admits this node or the key.
-  bool may_join(const Id& group, const TokenKey& key, bool key_only) const;
+  // False unless this node is in the group's tree, and knows of a list of those who may join.
+  bool restricts_joining(const Id& group) const;
   // Whether an edge of any tree runs between the peer and this node.
   bool is_tree_neighbor(PeerRef peer) const;
   // Whether this node is active, and has received the root states that it is to keep.

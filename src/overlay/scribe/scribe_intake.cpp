@@ -165,21 +165,21 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
     }
     if (roots.hold_for_rival(anycast->group, body)) return;
     visits.visit(*anycast);
-  } else if (const auto* call = get_if<wire::LoanCall>(&body)) {
-    make_loans().serve(*call, known);
+  } else if (const auto* call = get_if<wire::DirectCall>(&body)) {
+    make_paths().serve(*call, known);
   } else if (const auto* data = get_if<wire::RecoveryData>(&body)) {
     recoveries->on({}, *data);
   } else if (const auto* create = get_if<wire::GroupCreate>(&body)) {
-    if (postpone_for_loan(body)) return;
+    if (postpone_for_paths(body)) return;
     requests.on_create(*create);
   } else if (const auto* request = get_if<wire::TreeRequest>(&body)) {
     requests.on_tree_request(*request);
   } else if (const auto* change = get_if<wire::GroupChange>(&body)) {
     const bool alters =
         change->kind != wire::ChangeKind::look && change->kind != wire::ChangeKind::offer;
-    // A change that is going to be refused need not wait for a loan to end.
+    // A change that is going to be refused need not wait for paths to end.
     if (alters && !changes.refusal(*change)) {
-      if (postpone_for_loan(body)) return;
+      if (postpone_for_paths(body)) return;
     }
     administration.on_change(*change);
   }
@@ -204,24 +204,24 @@ void Scribe::Parts::answer_held(const wire::RoutedBody& body, Roots::Service ser
     }
   } else if (holds_alternative<wire::GroupCreate>(body)) {
     if (service == needs_creation) answer(body, false);
-  } else if (holds_alternative<wire::LoanCall>(body) ||
+  } else if (holds_alternative<wire::DirectCall>(body) ||
              holds_alternative<wire::RecoveryData>(body)) {
     answer(body, false);
   }
 }
 
-// A creation, a deletion or a new access list must not be bypassed by the borrower of a loan.
+// A creation, a deletion or a new access list must not be bypassed by a direct path.
 // Returns whether the change has to wait, so that the caller must not carry it out.
-bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
+bool Scribe::Parts::postpone_for_paths(const wire::RoutedBody& body) {
   const Id id = *group_of(body);
   Group* group = table.find(id);
   if (!group || !group->serves_as_root()) return false;
   const RootRecord& record = *roots.record(id);
-  const bool may_be_lent = group->loan() || core.now() < record.claims_until;
+  const bool may_have_paths = !group->paths().empty() || core.now() < record.claims_until;
   const bool changes_nothing = record.state.created && holds_alternative<wire::GroupCreate>(body);
-  if (!may_be_lent || changes_nothing) return false;
+  if (!may_have_paths || changes_nothing) return false;
   // During a handover, the change is dropped, and the asker repeats it.
-  if (group->standing() == Standing::root) make_loans().lender().postpone(*group, id, body);
+  if (group->standing() == Standing::root) make_paths().registry().postpone(*group, id, body);
   return true;
 }
 
@@ -253,7 +253,6 @@ void Scribe::Parts::on(PeerRef from, wire::Multicast& message) {
     ++core.counters.limits_met;
   } else {
     dissemination.on_multicast(from, message);
-    if (loans) loans->enrolments().on_tree_multicast(message.group);
   }
 }
 

@@ -32,8 +32,8 @@ namespace canopy::scribe {
 struct Scribe::Parts final : Tree::Listener,
                              Ordering::Root,
                              Roots::Publishes,
-                             LossReports::Listener,
-                             Loans::Owner,
+                             DirectPaths::Owner,
+                             direct::RootsLast,
                              recovery::Host {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
       : core{config, pastry, env, events, [this] { stalled(); }} {}
@@ -45,17 +45,17 @@ struct Scribe::Parts final : Tree::Listener,
 
   // --- Tree::Listener ---
   void membership_begins(Group& group, const Id& id) override {
-    roots.note_in_use(id);
+    roots.eviction().note_in_use(id);
     Ordering::begin_membership(group);
     losses.begin_membership(group);
     recoveries->receiver().begin_membership(group, id);
   }
   bool admits_join(const Group& group, const Id& id) override {
-    return !group.loan() || !loan::is_lendable(group) ||
-           make_loans().enrolments().admits_join(group, id);
+    return group.paths().empty() || !direct::allows_paths(group) ||
+           make_paths().receiving().admits_join(group, id);
   }
   void child_joins(Group& group, const wire::GroupJoin& join) override {
-    roots.note_in_use(join.group);
+    roots.eviction().note_in_use(join.group);
     ordering.on_join(group, join.group, join);
   }
   void child_acknowledged(Group& group, const Id& id, PeerRef child) override {
@@ -65,15 +65,18 @@ struct Scribe::Parts final : Tree::Listener,
   void child_removed(Group& group, PeerRef child) override { ordering.child_removed(group, child); }
   void attached(Group& group, const wire::JoinAck& ack) override {
     ordering.attached(group, ack.group, ack.position);
-    losses.follow(group, ack.group, ack.stream, ack.loan);
+    losses.expect(group, ack.group, ack.stream);
+    if (ack.direct || group.direct) make_paths().receiving().follow(group, ack.group, ack.direct);
   }
   void leaves_parent(const Id& id) override { counts.take_leave(id); }
   void path_known(Group& group, const Id& id) override {
-    recoveries->receiver().note_root(group, id);
+    recoveries->receiver().note_attached(group);
+    if (group.serves_as_root() && !group.paths().empty())
+      make_paths().registry().take_over(group, id);
   }
   void reached_root(const Id& id) override { roots.become_root_of(id); }
-  void root_is_empty(const Id& id, bool left) override { roots.note_empty(id, left); }
-  void table_is_full() override { roots.evict_empty_group(never); }
+  void root_is_empty(const Id& id, bool left) override { roots.eviction().note_empty(id, left); }
+  void table_is_full() override { roots.eviction().evict_empty_group(never); }
   bool awaits_majority() override { return roots.awaits_majority(); }
   void stream_ends(Group& group, const wire::JoinRefused& end) override {
     if (group.order) {
@@ -112,27 +115,34 @@ struct Scribe::Parts final : Tree::Listener,
     });
   }
 
-  // --- Loans ---
-  Loans::Host loan_host() override {
-    return {core, table, flow, dissemination.admission(), losses, tree, roots, publisher};
+  // --- Direct paths ---
+
+  DirectPaths::Host paths_host() override {
+    return {core, table, flow, losses, tree, roots, publisher, *this};
   }
-  void loan_announced(Group& group, const Id& id, const wire::LoanRef& before,
-                      std::uint64_t latest) override {
-    make_loans().on_tree_news(group, id, before, latest);
+  void deposit(const Group& group, std::uint64_t epoch, wire::LastReply message) override {
+    last.deposit(group, epoch, std::move(message));
   }
-  // Returns the group if this node is a member of it during a loan, and otherwise null.
-  const Group* enrolled(const Id& id) const {
+  void doubt(const Group& group, const Id& id, std::uint64_t epoch) override {
+    last.doubt(group, id, epoch);
+  }
+  // Returns the group if this node is a member of it and it has direct paths, and otherwise null.
+  const Group* with_paths(const Id& id) const {
     const Group* group = table.find(id);
-    return group && group->loan() && group->is_member() && !group->order ? group : nullptr;
+    return group && !group->paths().empty() && group->is_member() && !group->order ? group
+                                                                                   : nullptr;
   }
-  bool postpone_for_loan(const wire::RoutedBody& body);
+  bool postpone_for_paths(const wire::RoutedBody& body);
 
   // --- Recovery ---
   void loop_back(const wire::RecoveryData& data) override { recoveries->on(core.self, data); }
   const wire::Publish* oldest_pending(const Id& id) override {
     return publisher.oldest_pending(id);
   }
-  void sources_changed(const Id& id) override { roots.list_publishers(id); }
+  std::uint64_t answered_index(const Id& id, wire::Chain end) override {
+    return publisher.answered_index(id, end);
+  }
+  void sources_changed(const Id& id) override { roots.publishers().update(id); }
   wire::Position position_of(const Id& id, const recovery::KeptBatch& batch) const override {
     return publisher.position_of(id, batch);
   }
@@ -145,8 +155,7 @@ struct Scribe::Parts final : Tree::Listener,
   void decline(const wire::Multicast& request) override { replier.open(request, 0); }
   void room_changed(const Id& id) override {
     flow.room_changed(id);
-    const Group* group = table.find(id);
-    if (group && group->loan()) loans->enrolments().room_changed(*group);
+    if (const Group* group = with_paths(id)) paths->receiving().room_changed(*group);
   }
 
   // --- Routed messages (scribe_intake.cpp) ---
@@ -240,8 +249,8 @@ struct Scribe::Parts final : Tree::Listener,
   void on(PeerRef from, const wire::Credit& m) { flow.on_credit(from, m); }
   void on(PeerRef, const wire::PublishHeld& m) { publisher.on_held(m); }
   void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
-  void on(PeerRef from, const wire::LoanCall& m) { make_loans().on(from, m); }
-  void on(PeerRef from, const wire::LoanData& m) { make_loans().on(from, m); }
+  void on(PeerRef from, const wire::DirectCall& m) { make_paths().on(from, m); }
+  void on(PeerRef from, const wire::DirectData& m) { make_paths().on(from, m); }
   void on(PeerRef from, const wire::RecoveryData& m) { recoveries->on(from, m); }
   void on(PeerRef from, wire::InterestData& m) {
     core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
@@ -257,12 +266,13 @@ struct Scribe::Parts final : Tree::Listener,
 
   // Does the work that the latest event has made possible. Scribe::flush() calls it.
   void watch() {
-    // Admitting held publishes or flushing loans may let queued publishes go, so this repeats.
+    // Admitting held publishes or flushing direct paths may let queued publishes go, so this
+    // repeats.
     bool has_progressed = true;
     while (has_progressed) {
       publisher.send_queued();
       has_progressed = dissemination.admit();
-      if (!has_progressed && loans) has_progressed = loans->flush();
+      if (!has_progressed && paths) has_progressed = paths->flush();
     }
     tree.send_waiting_joins();
     if (!remover && table.neighbors.children_entries() != 0)
@@ -273,10 +283,10 @@ struct Scribe::Parts final : Tree::Listener,
   }
 
   // The results of a user's call are reported from the next tick on. This requests that tick, and
-  // the end of the turn at which loans send what they have collected.
+  // the end of the turn at which direct paths send what they have collected.
   void tell_later() {
     if (!core.upcalls.empty()) core.wake_at(core.now());
-    if (loans && !loans->is_flushed()) core.events.request_end_of_turn();
+    if (paths && !paths->is_flushed()) core.events.request_end_of_turn();
   }
   // Returns a pointer to the parts that calls tell_later() when it is destroyed, which is usually
   // at the end of the caller's expression.
@@ -293,7 +303,7 @@ struct Scribe::Parts final : Tree::Listener,
     each(core.chores, repair, relocations);
     if (remover) each(*remover);
     if (core.crowding) each(*core.crowding);
-    if (loans) each(*loans);
+    if (paths) each(*paths);
     if (collapse) each(*collapse);
     each(tree, counts, last, table.kept, catch_up, search, states, keeping, roots, changes,
          ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts, taker, visits,
@@ -305,7 +315,7 @@ struct Scribe::Parts final : Tree::Listener,
   GroupTable table{core};
   LazyRecovery recoveries{{core, table, *this}};
   FlowControl flow{core, table};
-  LossReports losses{core, table, recoveries, flow, *this};
+  LossReports losses{core, table, recoveries, flow};
   Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
   Tracking tracking{core, table, recoveries,
                     [this](const TrackedRound& round) { dissemination.report(round); }};
@@ -322,7 +332,7 @@ struct Scribe::Parts final : Tree::Listener,
                     }};
   CatchUp catch_up{core};
   RootSearch search{core, catch_up};
-  RootStates states{core, table, recoveries, ordering};
+  RootStates states{core, table, ordering};
   Keeping keeping{core, states};
   Roots roots{core,
               table,

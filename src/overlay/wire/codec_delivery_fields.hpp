@@ -96,20 +96,20 @@ FIELDS_OF(StreamUpdate) {
   SCALARS(group);
   SCALAR_AS(latest, stream.latest);
   SCALAR_AS(previous, stream.previous);
-  OPTIONAL(loan);
-  OPTIONAL(last);
 }
 
-FIELDS_OF(LoanCall) {
-  SCALARS(group, serial, step, count, number, reign, last_id, ignore_subscribers);
-  SCALARS(drops);
+FIELDS_OF(DirectCall) {
+  SCALARS(group, serial, step, hops, is_member, drops, replaces_plan, ignore_subscribers);
+  SCALARS(departs, age_ms, messages);
   chain_fields(codec, value, proto);
-  PART(origin);
+  OPTIONAL(origin);
+  OPTIONAL(list);
+  OPTIONAL(id);
   LIST(children, limit::peers);
   codec.frame_body(value.body);
 }
 
-FIELDS_OF(LoanData) {
+FIELDS_OF(DirectData) {
   SCALARS(header);
   codec.frame_body(value.body);
 }
@@ -155,7 +155,7 @@ FIELDS_OF(LastReply) {
   OPTIONAL(stamp);
   SCALARS(found, hint);
   OPTIONAL(id);
-  SCALARS(epoch, sequence, reign);
+  SCALARS(epoch, sequence, reign, age_ms);
   codec.frame_body(value.body);
 }
 

@@ -14,9 +14,14 @@ FIELDS_OF(MessageId) { SCALARS(publisher, incarnation, sequence); }
 
 FIELDS_OF(Position) { SCALARS(epoch, sequence); }
 
-FIELDS_OF(LoanRef) {
-  PART(holder);
+FIELDS_OF(PathRef) {
+  PART(publisher);
   SCALARS(serial);
+}
+
+FIELDS_OF(PathList) {
+  LIST(paths, PathList::paths_max);
+  SCALARS(starts);
 }
 
 FIELDS_OF(SlowConsumer) { SCALARS(name, lagging); }
@@ -75,13 +80,13 @@ FIELDS_OF(GroupState) {
   OPTIONAL(recovered);
   OPTIONAL(access);
   SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
-  SCALARS(awaits_claims, served_ms, has_ledger, generation, deleted_generation, listing_root);
+  SCALARS(awaits_claims, served_ms, generation, deleted_generation, listed_ms, gap_age_ms);
+  SCALARS(ended, ended_age_ms);
   LIST(publishers, GroupState::publishers_max);
   LIST(requests, GroupState::requests_max);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
   SCALARS(ignore_subscribers, last_number);
-  OPTIONAL(loan);
   codec.limit_size(value.subjects.size(), subjects_bytes_max, "subjects");
 }
 
@@ -108,7 +113,7 @@ FIELDS_OF(JoinAck) {
   OPTIONAL(counted);
   SCALAR_AS(stream_latest, stream.latest);
   SCALAR_AS(stream_previous, stream.previous);
-  OPTIONAL(loan);
+  OPTIONAL(direct);
   OPTIONAL(last);
   SCALARS(life, durable);
 }
@@ -164,7 +169,7 @@ FIELDS_OF(TreeReply) {
   OPTIONAL(position);
   OPTIONAL(below);
   SCALARS(error, durable);
-  OPTIONAL(loan);
+  LIST(direct_publishers, PathList::paths_max);
 }
 
 FIELDS_OF(Relocation) {

@@ -48,7 +48,7 @@ struct Chain {
   std::uint64_t stream = 0;   // the sequence in the id of the stream's first message; 0 for none
   std::uint64_t index = 0;    // counts the stream's messages from 1
   std::uint32_t skipped = 0;  // messages just before the batch whose publishes have failed
-  bool continues = false;     // whoever has numbered the batch had numbered the one before it
+  bool continues = false;     // the root that passed the batch on had passed on the one before it
   bool delayed = false;       // it was held back or fetched; not transmitted
 
   explicit operator bool() const noexcept { return stream != 0; }
@@ -67,13 +67,22 @@ struct LogRemoval {
   friend auto operator<=>(const LogRemoval&, const LogRemoval&) = default;
 };
 
-// A loan of a best-effort group's numbering (scribe/loan/README.md).
-struct LoanRef {
-  PeerRef holder = {};
-  std::uint32_t serial = 0;  // among the holder's loans
+// One publisher's direct path to the members of a group (scribe/direct/README.md).
+struct PathRef {
+  PeerRef publisher = {};
+  std::uint32_t serial = 0;  // among the publisher's paths
 
-  explicit operator bool() const noexcept { return static_cast<bool>(holder); }
-  friend bool operator==(const LoanRef&, const LoanRef&) = default;
+  friend bool operator==(const PathRef&, const PathRef&) = default;
+};
+
+// A group's direct paths, as its root tells them to the tree.
+struct PathList {
+  static constexpr std::size_t paths_max = 32;
+  std::vector<PathRef> paths = {};
+  std::uint32_t starts = 0;  // counts all paths so far, so that a peer notices one that it missed
+
+  explicit operator bool() const noexcept { return starts != 0; }
+  friend bool operator==(const PathList&, const PathList&) = default;
 };
 
 // What the root knows of a group and its replicas keep. (life, epoch, version) only
@@ -98,25 +107,35 @@ struct GroupState {
   Buffer subjects = {};              // of a durable group: an encoded durable::Subjects
   std::string created_by = {};       // the name of that peer, for people; it grants nothing
   std::uint64_t log_created_ms = 0;  // Unix time; a stored state may lack it
-  LoanRef loan = {};           // best-effort handover: its holder numbers on from `last_number`
-  bool awaits_claims = false;  // handover: a loan of an earlier root may still be claimed
+  bool awaits_claims = false;        // handover: a publisher may still claim a direct path
   // The latest creates and deletes, so that no root carries out a late duplicate.
   std::vector<std::uint64_t> requests = {};
   static constexpr std::size_t requests_max = 16;
-  // In a handover; see scribe/recovery/ledgers.hpp.
-  std::uint32_t served_ms = 0;  // by the sender and the roots that handed over to it
-  bool has_ledger = false;
+  std::uint32_t served_ms = 0;  // handover: by the sender and the roots that handed over to it
   // Ordered: the last position of a failed root that its successor has found.
   Position recovered = {};
   // Unlike `life`, generations outlast tombstones (overlay/interest/README.md). Each
   // creation has a higher one than the last, or 0 if the state was stored without one.
   std::uint32_t generation = 0;
   std::uint32_t deleted_generation = 0;  // the latest deleted one that the creation knew of
-  // These are boot marks. Unless `listing_root` is 0, these processes know of every recent
-  // message that this root has acknowledged (scribe/recovery/README.md).
-  std::uint64_t listing_root = 0;
-  std::vector<std::uint64_t> publishers = {};
-  static constexpr std::size_t publishers_max = 16;
+  // These peers know of every message of the last `listed_ms` that the root has acknowledged,
+  // unless it is as old as `gap_age_ms` (scribe/recovery/README.md). An age of 0 stands for none.
+  Peers publishers = {};
+  static constexpr std::size_t publishers_max = 64;
+  std::uint32_t listed_ms = 0;
+  std::uint32_t gap_age_ms = 0;
+  // The streams of publishers that have ended, as an encoded recovery::LedgerCopy of this age.
+  Buffer ended = {};
+  std::uint32_t ended_age_ms = 0;
+
+  // Removes what describes the present root's publishers, and not the group.
+  void forget_publishers() {
+    publishers.clear();
+    listed_ms = 0;
+    gap_age_ms = 0;
+    ended = {};
+    ended_age_ms = 0;
+  }
 
   bool deleted() const noexcept { return life % 2 == 1; }
   bool is_created_without_log() const noexcept { return created && mode != GroupMode::durable; }

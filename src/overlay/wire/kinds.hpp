@@ -86,8 +86,8 @@ namespace canopy::wire {
   KIND(0x71, chunk, Chunk, bulk)                                                     \
   KIND(0x72, chunk_request, ChunkRequest, control)                                   \
   KIND(0x73, chunk_barrier, ChunkBarrier, bulk)                                      \
-  KIND(0x74, loan_call, LoanCall, control)                                           \
-  KIND(0x75, loan_data, LoanData, bulk)                                              \
+  KIND(0x74, direct_call, DirectCall, control)                                       \
+  KIND(0x75, direct_data, DirectData, bulk)                                          \
   KIND(0x76, recovery_data, RecoveryData, bulk)                                      \
   KIND(0x78, interest_data, InterestData, bulk)                                      \
   KIND(0x79, anycast_invitation, AnycastInvitation, control)                         \

@@ -45,7 +45,8 @@ std::size_t size_of(const ProofRef& proof) noexcept { return proof ? 3 * key_byt
 std::size_t size_of(const GroupState& state) noexcept {
   return id_bytes + size_of(state.name) + 3 * number_bytes + size_of(state.access) +
          state.first_gateway.size() + state.subjects.size() + state.created_by.size() +
-         state.requests.size() * sizeof(std::uint64_t);
+         state.requests.size() * sizeof(std::uint64_t) + size_of(state.publishers) +
+         state.ended.size();
 }
 
 std::size_t size_of(const std::vector<GroupState>& states) noexcept {
@@ -165,7 +166,8 @@ std::size_t content_size(const RootStateReply& m) noexcept {
   return 2 * number_bytes + size_of(m.states);
 }
 std::size_t content_size(const TreeReply& m) noexcept {
-  return 4 * number_bytes + size_of(m.root_path) + size_of(m.children) + size_of(m.plan_sources);
+  return 4 * number_bytes + size_of(m.root_path) + size_of(m.children) + size_of(m.plan_sources) +
+         size_of(m.direct_publishers);
 }
 std::size_t content_size(const Relocation& m) noexcept {
   return 2 * number_bytes + m.candidates.size() * (peer_bytes + number_bytes);
@@ -201,13 +203,12 @@ std::size_t content_size(const RequestCancel&) noexcept { return message_id_byte
 std::size_t content_size(const CreditRequest&) noexcept { return id_bytes + number_bytes; }
 std::size_t content_size(const Credit&) noexcept { return id_bytes + 2 * number_bytes; }
 std::size_t content_size(const PublishHeld&) noexcept { return id_bytes + number_bytes; }
-std::size_t content_size(const StreamUpdate& m) noexcept {
-  return id_bytes + 4 * number_bytes + (m.loan ? peer_bytes + 4 * number_bytes : 0);
+std::size_t content_size(const StreamUpdate&) noexcept { return id_bytes + 4 * number_bytes; }
+std::size_t content_size(const DirectCall& m) noexcept {
+  return id_bytes + peer_bytes + 6 * number_bytes + size_of(m.children) +
+         m.list.paths.size() * peer_bytes + m.body.size();
 }
-std::size_t content_size(const LoanCall& m) noexcept {
-  return id_bytes + peer_bytes + 6 * number_bytes + size_of(m.children) + m.body.size();
-}
-std::size_t content_size(const LoanData& m) noexcept { return m.header.size() + m.body.size(); }
+std::size_t content_size(const DirectData& m) noexcept { return m.header.size() + m.body.size(); }
 std::size_t content_size(const RecoveryData& m) noexcept {
   return id_bytes + (m.origin ? peer_bytes : 0) + size_of(m.peers) + size_of(m.proof) +
          m.body.size();
@@ -259,12 +260,11 @@ TrafficClass traffic_class(const Message& message) noexcept {
   if (relay != nullptr && relay->message) return traffic_class(*relay->message);
   if (const auto* data = get_if<InterestData>(&message); data && data->urgent)
     return TrafficClass::control;
-  if (const auto* data = get_if<LoanData>(&message); data && data->urgent)
+  if (const auto* data = get_if<DirectData>(&message); data && data->urgent)
     return TrafficClass::control;
   if (const auto* data = get_if<RecoveryData>(&message); data && data->urgent)
     return TrafficClass::control;
-  if (const auto* call = get_if<LoanCall>(&message);
-      call && (call->step == loan_step::take || !call->body.empty()))
+  if (const auto* call = get_if<DirectCall>(&message); call && !call->body.empty())
     return TrafficClass::bulk;
   return info_of(message).traffic;
 }

@@ -9,7 +9,7 @@
 
 #include "base/tagged_union.hpp"
 #include "overlay/wire/anycast_messages.hpp"
-#include "overlay/wire/loan_messages.hpp"
+#include "overlay/wire/direct_messages.hpp"
 #include "overlay/wire/pastry_messages.hpp"
 #include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -25,7 +25,7 @@ struct OpaqueBody {
 
 // What can be routed to a key.
 struct RoutedBody : TaggedUnion<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
-                                TreeRequest, GroupChange, LoanCall, RecoveryData, OpaqueBody> {
+                                TreeRequest, GroupChange, DirectCall, RecoveryData, OpaqueBody> {
   using TaggedUnion::TaggedUnion;
 };
 
@@ -93,8 +93,8 @@ struct Message
                   ChunkBarrier, InterestData,
                   // Anycasts, direct
                   AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal,
-                  // Loans and recovery
-                  LoanCall, LoanData, RecoveryData> {
+                  // Direct paths and recovery
+                  DirectCall, DirectData, RecoveryData> {
   using TaggedUnion::TaggedUnion;
 };
 

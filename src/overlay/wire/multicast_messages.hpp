@@ -200,6 +200,7 @@ struct LastReply {
   std::uint64_t sequence = 0;
   std::uint64_t reign = 0;
   Buffer body = {};
+  std::uint32_t age_ms = 0;
 };
 
 // --- Losses and their recovery ---
@@ -208,8 +209,6 @@ struct LastReply {
 struct StreamUpdate {
   Id group = {};
   StreamState stream = {};
-  LoanRef loan = {};
-  Position last = {};  // as in JoinAck
 };
 
 // It can be routed to a group's root or, with the publisher's

@@ -5,7 +5,8 @@
 
 namespace canopy::wire {
 
-std::string encode_state(const GroupState& state) {
+std::string encode_state(GroupState state) {
+  state.forget_publishers();
   const PeerTable nobody;
   detail::Writer writer(nobody, nullptr);
   overlay::GroupState proto;

@@ -14,7 +14,7 @@
 namespace canopy::wire {
 
 // The names are within their limits.
-std::string encode_state(const GroupState& state);
+std::string encode_state(GroupState state);
 Decoded<GroupState> decode_state(std::string_view bytes);
 
 }  // namespace canopy::wire

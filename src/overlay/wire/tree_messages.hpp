@@ -53,7 +53,7 @@ struct JoinAck {
   std::uint32_t life = 0;   // the group's, which the list is of
   StreamState stream = {};
   bool durable = false;
-  LoanRef loan = {};
+  PathList direct = {};
 };
 
 // Sent to a child that is in the tree already, too: it is denied from now on, or the
@@ -225,7 +225,7 @@ struct TreeReply {
   bool durable = false;
   std::uint64_t plan_stream = 0;  // of the relay plan that the peer is in, or 0
   Peers plan_sources = {};        // by stripe; empty at the root
-  LoanRef loan = {};              // at the root
+  Peers direct_publishers = {};   // at the root
 };
 
 }  // namespace canopy::wire

@@ -105,6 +105,7 @@ struct ClientHistory {
   std::map<std::string, GroupRecord> groups;  // those that were created
   std::set<NodeIndex> gateways;
   bool trees_keep_shape = false;  // without path collapse and relay plans
+  bool diverts_routes = false;    // every name counts as busy, and may leave its routes
   std::vector<SentRecord> sent;
   std::deque<SubscriberRecord> subscribers;
   std::vector<FaultRecord> faults;

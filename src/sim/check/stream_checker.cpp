@@ -47,7 +47,7 @@ class StreamChecker {
     const bool is_pattern = looks_like_pattern(one_.name);
     if (!one_.queue_group.empty() || (!is_pattern && !is_best_effort(one_.name))) return;
     check_repeats();
-    check_order();
+    if (keeps_order(is_pattern)) check_order();
     check_counts();
     if (!is_covered()) return;
     check_losses(tally);
@@ -83,17 +83,44 @@ class StreamChecker {
            (!group || group->admitted.empty()) && is_in_live_stream(sent);
   }
 
-  // Whether the manual promises every message to this subscriber. A subscription that is made
-  // during an outage has no past.
+  // A subscription that is made during an outage has no past.
+  bool has_joined_in_outage(const SubscriberRecord& subscriber) const {
+    return std::ranges::any_of(history_.faults, [&](const FaultRecord& fault) {
+      return fault.is_failure() && fault.from <= subscriber.joined_at &&
+             fault.until + failure_aftermath >= subscriber.asked_at;
+    });
+  }
+
+  // failures.md: an outage can reorder the first messages of a filter, and those of a busy name
+  // that changes between its tree and its routes.
+  bool keeps_order(bool is_pattern) const {
+    if (one_.has_positions) return !is_pattern || !has_joined_in_outage(one_);
+    return !has_joined_in_outage(one_) &&
+           !(history_.diverts_routes && std::ranges::any_of(history_.faults, is_outage));
+  }
+
+  // failures.md: publishers may have sent messages only to a filter that began during an outage.
+  bool may_be_overtaken(MonoTime time) const {
+    const bool has_failure = std::ranges::any_of(history_.faults, [&](const FaultRecord& fault) {
+      return fault.is_failure() && fault.from <= time;
+    });
+    return has_failure &&
+           std::ranges::any_of(history_.subscribers, [&](const SubscriberRecord& other) {
+             const bool has_filter = looks_like_pattern(other.name) || !other.has_positions ||
+                                     !other.queue_group.empty();
+             const bool overlaps =
+                 pattern_matches(other.name, one_.name) || looks_like_pattern(one_.name);
+             return has_filter && overlaps && other.asked_at <= time &&
+                    (other.has_resumed || has_joined_in_outage(other));
+           });
+  }
+
+  // Whether the manual promises every message to this subscriber.
   bool is_covered() const {
-    const auto precedes_join = [this](const FaultRecord& fault) {
-      return fault.is_failure() && fault.from <= one_.joined_at &&
-             fault.until + failure_aftermath >= one_.asked_at;
-    };
     const bool has_stayed = one_.ended_at == never && one_.late_returns.empty();
     return has_stayed && !one_.may_drop && !one_.is_unawaited &&
            (one_.has_positions || !one_.has_resumed) && !has_long_outage(history_) &&
-           std::ranges::none_of(history_.faults, precedes_join);
+           !has_joined_in_outage(one_);
   }
 
   void check_repeats() {
@@ -114,11 +141,19 @@ class StreamChecker {
       const Stream stream{sent.node, sent.client, sender, created(sent.name)};
       const std::size_t before = std::exchange(latest[stream], received.number);
       if (before > received.number)
-        return find("order", fmt::format("{} came after {}", describe(received.number), before));
+        return find("order",
+                    fmt::format("{} came after {}", describe(received.number), describe(before)));
     }
   }
 
   void check_counts() {
+    // delivery.md: a count can be too high if a publisher's daemon ends amid other failures.
+    const auto is_kill = [](const FaultRecord& fault) { return fault.kind == FaultKind::kill; };
+    if (history_.faults.size() > 1 && std::ranges::any_of(history_.faults, is_kill) &&
+        std::ranges::any_of(history_.sent, [this](const SentRecord& sent) {
+          return matches(sent) && !is_in_live_stream(sent);
+        }))
+      return;
     std::uint64_t lacking = 0;
     for (std::size_t number = 0; number < copies_.size(); ++number) {
       const SentRecord& sent = history_.sent[number];
@@ -150,6 +185,8 @@ class StreamChecker {
                !is_in_live_stream(sent);
       };
       if (std::ranges::any_of(history_.sent, may_explain)) continue;
+      if (loss.count == 0 && loss.cause == LossCause::not_subscribed && may_be_overtaken(loss.at))
+        continue;
       return find("report", fmt::format("count {}, cause {}, at {}", loss.count,
                                         static_cast<int>(loss.cause), seconds_of(loss.at)));
     }

@@ -55,6 +55,7 @@ PeerCluster::PeerCluster(const SimulationConfig& config)
     : seed_(config.seed), simulation_(with_whole_peers(config), plane_) {
   const scribe::Config& trees = config.overlay.scribe;
   history_.trees_keep_shape = !trees.path_collapse && trees.relay != RelayPolicy::always;
+  history_.diverts_routes = trees.relay == RelayPolicy::always;
   mend_ring();
 }
 

@@ -27,7 +27,7 @@ std::optional<wire::Message> through_codec(const wire::Message& message, PeerTab
   // What one version of the codec has written it can read.
   CANOPY_ASSERT(decoded.has_value() && decoded->has_value());
   copy_outbox_fields<wire::InterestData>(message, **decoded);
-  copy_outbox_fields<wire::LoanData>(message, **decoded);
+  copy_outbox_fields<wire::DirectData>(message, **decoded);
   copy_outbox_fields<wire::RecoveryData>(message, **decoded);
   return std::move(**decoded);
 }

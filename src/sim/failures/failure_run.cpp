@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 constexpr const char* stream_name = "news.today";
 constexpr const char* stream_pattern = "news.>";
-constexpr Duration stream_lead = 4s;  // long enough for a loan or a route
+constexpr Duration stream_lead = 4s;  // long enough for a direct path or a route
 constexpr Duration stream_tail = 6s;
 constexpr Duration absence_for_good = 12s;  // how long the stream goes on after such an event
 constexpr Duration settling_time = 50s;     // a report may take the retention time

@@ -31,7 +31,6 @@ struct FuzzOptions {
   bool turnover_only = false;     // see fuzz_turnover.hpp
   bool names_only = false;        // see fuzz_names.hpp
   bool without_clients = false;   // see fuzz_clients.hpp
-  bool strict = false;            // whole peers must also pass check_streams()
   bool streams_only = false;      // see fuzz_streams.hpp
 };
 

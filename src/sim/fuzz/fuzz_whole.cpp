@@ -25,7 +25,6 @@ class WholeRun : FuzzChoices {
   WholeRun(const FuzzOptions& options, FuzzOutcome& outcome)
       : FuzzChoices(options.seed * 3 + 1),
         outcome_(outcome),
-        is_strict_(options.strict),
         route_random_(options.seed * 3 + 2),
         load_random_(~options.seed),
         cluster_(make_config(options)),
@@ -277,11 +276,11 @@ class WholeRun : FuzzChoices {
   }
 
   // Bursts queue on the links, so messages are on their way when their path changes: from a route
-  // to a carrier or the tree, and from a loan to the root.
+  // to a carrier or the tree, and from a direct path to the root.
   void send_bursts() {
     const auto publisher = static_cast<NodeIndex>(load_random_.below(cluster_.size()));
     const bool positions = load_random_.chance(0.4);
-    const std::string name = positions ? "loaned" : "routed";
+    const std::string name = positions ? "direct" : "routed";
     for (std::uint64_t count = 1 + load_random_.below(positions ? 1 : 4); count > 0; --count) {
       const auto node = static_cast<NodeIndex>((publisher + count) % cluster_.size());
       subscribers_.push_back(&cluster_.subscribe(node, name, {.positions = positions}));
@@ -339,10 +338,8 @@ class WholeRun : FuzzChoices {
 
   void judge() {
     Findings findings = check_guarantees(cluster_.history(), outcome_.guarantees);
-    if (is_strict_) {
-      std::ranges::move(check_streams(cluster_.history(), outcome_.guarantees),
-                        std::back_inserter(findings));
-    }
+    std::ranges::move(check_streams(cluster_.history(), outcome_.guarantees),
+                      std::back_inserter(findings));
     for (NodeIndex node = 0; node < cluster_.size(); ++node) {
       if (!cluster_.simulation().stopped(node) && !cluster_.uses_interest_table(node))
         findings.push_back(fmt::format("node {} does not use the interest table", node));
@@ -361,7 +358,6 @@ class WholeRun : FuzzChoices {
   }
 
   FuzzOutcome& outcome_;
-  const bool is_strict_;
   Random route_random_;
   Random load_random_;
   // About 60 in all, so that the table's tree is deep.

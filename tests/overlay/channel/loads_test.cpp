@@ -28,7 +28,7 @@ TEST(Loads, KeepTheirNumbersAndContentsInAnyMix) {
   for (const Buffer& bytes : writer.take_sealed()) {
     const Load load = parse_load(bytes).value();
     ASSERT_EQ(load.number, ++number);
-    EXPECT_EQ(load.loans.body.view(), records[number]);
+    EXPECT_EQ(load.direct.body.view(), records[number]);
     EXPECT_FALSE(parse_load(bytes.slice(0, random.below(12))));
     ASSERT_EQ(load.batch.count, entries[number].size());
     if (load.batch.count == 0) continue;

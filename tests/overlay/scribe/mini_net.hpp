@@ -59,9 +59,6 @@ class Box final : public wire::Env, public Events {
   bool defers_ack(const wire::Multicast& message) override {
     return upper && upper->defers_ack(message);
   }
-  bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
-    return !upper || upper->ready_to_publish(group, name);
-  }
   bool stores(const Id& group, const wire::GroupName& name) override {
     return log && log->stores(group, name);
   }

@@ -22,9 +22,12 @@ TEST(SendHistory, StaysWithinItsBudgetAndKeepsEachStreamsEnd) {
       const Id group = numbered_group(random.below(1 + seed * seed));
       const std::string body(random.below(random.chance(0.02) ? 100'000 : 300), 'x');
       const wire::Chain chain = history.add(group, id, 1, 0, body, now += 50ms);
-      ASSERT_LE(history.bytes(), config.retention_bytes_max);
+      // Only the records of streams may exceed a small budget.
+      const auto keeps_messages = [](const auto& stream) { return stream.second.bytes != 0; };
+      ASSERT_TRUE(history.bytes() <= config.retention_bytes_max ||
+                  std::none_of(history.streams().begin(), history.streams().end(), keeps_messages));
       if (id % 20 == 0) history.expire(now);
-      if (!chain) continue;
+      ASSERT_TRUE(chain);
       const Page page = SendHistory::read(*history.find(group), 0, chain.index, SIZE_MAX, now);
       ASSERT_EQ(page.dropped + page.batches.size(), chain.index);
       ASSERT_TRUE(page.batches.empty() || page.batches.back().body.view() == body);

@@ -211,7 +211,7 @@ class Sampler {
     if constexpr (std::is_same_v<T, Chain>) to.delayed = false;
     if constexpr (std::is_same_v<T, RecoveryData>) to.urgent = false;
     // Its other members are for the sender's outbox.
-    if constexpr (std::is_same_v<T, InterestData> || std::is_same_v<T, LoanData>)
+    if constexpr (std::is_same_v<T, InterestData> || std::is_same_v<T, DirectData>)
       to = {to.header, to.body};
     if constexpr (std::is_same_v<T, TreeReply>)
       to.slow_consumers.resize(to.slow_consumers.size() / 2);

@@ -60,12 +60,15 @@ TEST_F(StreamCheck, TheDeathOfAnotherPeerExcusesNothing) {
 }
 
 TEST_F(StreamCheck, TheEndOfThePublishersPeerExcusesAllButAWrongCount) {
+  history.faults.clear();
   add_fault(FaultKind::kill, 0, 101, 101);
   receive({2, 0, 0});
   one.losses = {{0, at(103)}, {1, at(103)}};
   EXPECT_EQ(breaches(), "");
   one.losses = {{2, at(103)}};
   EXPECT_EQ(breaches(), "count:");
+  add_fault(FaultKind::kill, 9, 102, 102);
+  EXPECT_EQ(breaches(), "");
 }
 
 TEST_F(StreamCheck, ALongOutageExcusesOnlyLossesAndReports) {

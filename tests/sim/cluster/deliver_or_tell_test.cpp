@@ -51,14 +51,12 @@ TEST_F(DeliverOrTell, ASubscriberFromBeforeTheLogGetsNoSubjectUnderTheLogsName) 
 }
 
 TEST_F(DeliverOrTell, AFullQueueKeepsAReportOfUnknownSize) {
-  config.overlay.scribe.loans_max = 0;  // a sole publisher's root fails without a report
-  start(4);
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   VirtualSubscriber& slow = join(1, "g", {.queue_messages_max = 2, .flow = FlowPolicy::drop});
   slow.stall(20s);
   publish_for(1s, 2, "g");
   cluster->cut({1}, 600ms);
-  publish_for(500ms, 2, "g");
+  publish_for(500ms, root, "g");
   cluster->kill(root);
   publish_for(10s, 2, "g");
   expect_loss_told(slow);
@@ -68,7 +66,8 @@ TEST_F(DeliverOrTell, AFullQueueKeepsAReportOfUnknownSize) {
 TEST_F(DeliverOrTell, ASubscriberThatResumesBeforeAHoleIsReportedIsTold) {
   add_root(PeerCluster::id_of("g"));
   VirtualSubscriber& subscriber = join(1, "g", {.resumes = true});
-  cluster->cut({1}, 250ms);
+  publish_for(1s, 2, "g");
+  cluster->cut({1}, 2s);
   publish_for(1s, 2, "g");
   ASSERT_TRUE(subscriber.record().losses.empty());
   subscriber.leave();
@@ -242,6 +241,9 @@ TEST_P(UnorderedSide, ItsSubscribersAreToldOfTheOrderedMessagesOfTheOtherSide) {
 }
 
 TEST_F(DeliverOrTell, RejoiningAtOnceReportsNothingFromBeforeTheJoin) {
+  // Only their publisher can tell that the missing messages are older than the join.
+  config.overlay.scribe.retention_bytes_max = scribe::Config().retention_bytes_max;
+  start(4);
   const NodeIndex root = add({.place = {100, 0}, .id = PeerCluster::id_of("g")});
   join(root, "g");
   VirtualSubscriber& before = join(1, "g");
@@ -270,9 +272,10 @@ TEST_F(DeliverOrTell, PatternsGetAStoredMessageWhoseMulticastFails) {
   expect_all_acknowledged(pattern);
 }
 
-TEST_F(DeliverOrTell, ARootThatFailsWithoutAPartitionIsReportedOnce) {
+TEST_F(DeliverOrTell, ARootThatHasPublishedAndFailsIsReportedOnce) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   const VirtualSubscriber& subscriber = join(1, "g");
+  publish_for(1s, root, "g");
   cluster->kill(root);
   publish_for(failure_aftermath, 2, "g");
   EXPECT_EQ(subscriber.record().losses.size(), 1U);

@@ -178,7 +178,7 @@ TEST_F(NameStates, APatternThatWasAwayGivesNoStaleLastMessage) {
 }
 
 TEST_F(NameStates, ARouteRepeatsNothingWhenItsGroupBecomesDurable) {
-  config.overlay.scribe.borrows = false;
+  config.overlay.scribe.sends_directly = false;
   start(3);
   add_root(PeerCluster::id_of("a"));
   const NodeIndex distant = add({.place = {600, 0}});

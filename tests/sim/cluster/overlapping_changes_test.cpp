@@ -10,7 +10,7 @@ class OverlappingChanges : public ClusterFixture, public testing::WithParamInter
   // Every third group is ordered. Each has two subscribers and five messages a second.
   void start_traffic(NodeIndex clients) {
     config.seed = static_cast<std::uint64_t>(GetParam());
-    config.overlay.scribe.borrows = GetParam() % 2 == 0;
+    config.overlay.scribe.sends_directly = GetParam() % 2 == 0;
     start(5);
     for (NodeIndex group = 0; group < 30; ++group) {
       const std::string name = "g" + std::to_string(group);

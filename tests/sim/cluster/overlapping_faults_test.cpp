@@ -29,7 +29,7 @@ TEST_F(OverlappingFaults, APatternGetsCreatedGroupsFirstMessagesWhileItsRootResu
   EXPECT_EQ(numbers(subscriber).size(), sent().size());
 }
 
-// The other side's loan must not continue as if its borrower had numbered every message.
+// The other side's direct path must not hide the messages that its members have missed.
 TEST_F(OverlappingFaults, ALossIsReportedAfterARootHasPausedDuringASplit) {
   start(6);
   const NodeIndex root = add_root(PeerCluster::id_of("news"));

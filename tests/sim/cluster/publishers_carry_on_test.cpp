@@ -26,7 +26,7 @@ class PublishersCarryOn : public ClusterFixture {
       for (const std::string& name : names) cluster->send(publisher, {name});
   }
 
-  // A second publisher keeps the first from taking a loan.
+  // Each publisher sends only one message, and so gets no direct path.
   std::string used_name() {
     std::string name = distant_name("used");
     subscriber = &join(home, name);

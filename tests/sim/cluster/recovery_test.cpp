@@ -226,8 +226,8 @@ TEST_F(Recovering, RepeatsNothingThatASubscriberHadJustBeforeItResumed) {
   }
 }
 
-TEST_F(Recovering, RepeatsNothingThatASubscriberHadBeforeItResumedDuringALoan) {
-  // After two messages the loan exists, but has not been used.
+TEST_F(Recovering, RepeatsNothingThatASubscriberHadBeforeItResumedBesideADirectPath) {
+  // After two messages the path exists, but has not been used.
   for (const auto& [resumes_at, span] :
        {std::pair(1U, 1000ms), {2U, 1000ms}, {4U, 1000ms}, {2U, 100ms}, {4U, 100ms}}) {
     SCOPED_TRACE(testing::Message() << resumes_at << " after " << span.count());
@@ -238,8 +238,8 @@ TEST_F(Recovering, RepeatsNothingThatASubscriberHadBeforeItResumedDuringALoan) {
     publish_for(span, 1, "news");
     cluster->send(1, {"news"});
     cluster->run_for(10ms);
-    ASSERT_EQ(scribe_of(1).counters().loans_taken, 1U);
-    ASSERT_EQ(scribe_of(1).counters().loan_messages == 0, span == 100ms);
+    ASSERT_EQ(scribe_of(1).counters().paths_started, 1U);
+    ASSERT_EQ(scribe_of(1).counters().direct_messages == 0, span == 100ms);
     member.leave();
     cluster->run_for(2ms);
     member.resume(resumes_at);
@@ -260,7 +260,7 @@ TEST_F(Recovering, RepeatsNothingAfterAResumeIfTheRootHadNotAcknowledgedIt) {
     const NodeIndex successor = cluster->root_of(PeerCluster::id_of("news"));
     const NodeIndex root = add_root(PeerCluster::id_of("news"));
     ASSERT_NE(successor, 1U);
-    VirtualSubscriber& member = join(root, "news", {.resumes = true, .has_cursor = false});
+    VirtualSubscriber& member = join(root, "news", {.resumes = true});
     cluster->send(1, {"news"});
     cluster->run_for(5s);
     cluster->simulation().network().sever(root, 1, never);

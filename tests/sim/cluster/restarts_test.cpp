@@ -34,13 +34,42 @@ class Restarts : public ClusterFixture {
   }
 };
 
+TEST_F(Restarts, ARootThatCrashesRepeatedlyCausesNoWarning) {
+  for (const NodeIndex peers : {1U, 2U, 39U}) {
+    for (const char* name : {"news", "created"}) {
+      SCOPED_TRACE(testing::Message() << name << " among " << peers + 1);
+      start(peers);
+      const NodeIndex root = add_root(PeerCluster::id_of(name));
+      ASSERT_FALSE(cluster->create(0, "created", {}));
+      const VirtualSubscriber& subscriber = join(peers - 1, name);
+      for (int crash = 0; crash < 4; ++crash) {
+        cluster->send(0, {name});
+        cluster->run_for(1s);
+        cluster->kill_and_reset(root);
+        publish_for(1s, 0, name);
+        cluster->run_for(2s);
+        restart_and_wait(root);
+      }
+      cluster->run_for(60s);
+      expect_all_in_order(subscriber);
+      EXPECT_TRUE(subscriber.record().losses.empty());
+      TearDown();
+    }
+  }
+}
+
 TEST_F(Restarts, AnOrderedGroupKeepsItsBacklogWhenItsRootGoesAgain) {
-  for (const FaultKind how : {FaultKind::kill, FaultKind::stop}) {
+  using Members = std::set<NodeIndex>;
+  for (const auto& [how, admitted] : {std::pair(FaultKind::kill, Members{}),
+                                      {FaultKind::kill, {0, 1, 2, 3}},
+                                      {FaultKind::stop, {}},
+                                      {FaultKind::stop, {0, 1, 2, 3}}}) {
     for (const Duration lifetime : {0ms, 500ms, 3000ms}) {
-      SCOPED_TRACE(testing::Message() << static_cast<int>(how) << ", " << lifetime / 1ms << " ms");
+      SCOPED_TRACE(testing::Message() << static_cast<int>(how) << ", " << lifetime / 1ms << " ms, "
+                                      << admitted.size() << " admitted");
       start(3);
       const NodeIndex root = add_root(PeerCluster::id_of("orders"));
-      ASSERT_FALSE(cluster->create(1, "orders", {GroupMode::ordered}));
+      ASSERT_FALSE(cluster->create(1, "orders", {GroupMode::ordered, admitted}));
       VirtualSubscriber& subscriber = join(root, "orders", {.resumes = true});
       publish_for(500ms, 1, "orders");
       end(root, how);

@@ -193,8 +193,7 @@ TEST_F(Resuming, AGroupIsCreatedWhileItsSubscriberIsAway) {
     }
     cluster->run_for(2s);
     expect_all_in_order(member);
-    // No publisher keeps the stored messages, so the root's list has a gap, which causes a warning.
-    EXPECT_EQ(member.record().losses.size(), mode == GroupMode::durable ? 1U : 0U);
+    EXPECT_EQ(member.record().losses.size(), 0U);
     TearDown();
   }
 }

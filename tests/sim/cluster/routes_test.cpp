@@ -173,25 +173,24 @@ TEST_F(Routes, ARootThatComesAndGoesCausesNoLossReport) {
   EXPECT_TRUE(subscriber.record().losses.empty());
 }
 
-TEST_F(Routes, ASubscriberThatResumesBesideThemGetsAnExactCount) {
+TEST_F(Routes, ASubscriberThatResumesBesideThemMissesNothing) {
   start(4);
   const auto& routed = join_routed(2, "a");
   publish_for(1s, 1, "a");
-  auto& counted = join(2, "a", {.resumes = true, .has_cursor = false});
+  auto& counted = join(2, "a", {.resumes = true});
   publish_for(1s, 1, "a");
   counted.leave();
   publish_for(3s, 1, "a", 2);
   counted.resume(3);
   cluster->run_for(5s);
-  ASSERT_EQ(counted.record().losses.size(), 1U);
-  EXPECT_EQ(counted.record().losses[0].count, 60U);
-  EXPECT_EQ(counted.record().received.size(), 10U);
+  EXPECT_EQ(counted.record().losses.size(), 0U);
+  EXPECT_EQ(counted.record().received.size(), 70U);
   expect_all_in_order(routed);
 }
 
-TEST_F(Routes, ASubscriberThatLeftBeforeTheyBeganGetsAnExactCount) {
+TEST_F(Routes, ASubscriberThatLeftBeforeTheyBeganMissesNothing) {
   start(4);
-  auto& counted = join(3, "a", {.resumes = true, .has_cursor = false});
+  auto& counted = join(3, "a", {.resumes = true});
   publish_for(1s, 1, "a");
   counted.leave();
   cluster->run_for(3s);
@@ -199,8 +198,8 @@ TEST_F(Routes, ASubscriberThatLeftBeforeTheyBeganGetsAnExactCount) {
   publish_for(2s, 1, "a");
   counted.resume(3);
   cluster->run_for(5s);
-  ASSERT_EQ(counted.record().losses.size(), 1U);
-  EXPECT_EQ(counted.record().losses[0].count, 20U);
+  EXPECT_EQ(counted.record().losses.size(), 0U);
+  expect_all_in_order(counted);
 }
 
 TEST_F(Routes, ASubscriberThatResumesAfterTheRootHasStoppedCountingIsTold) {

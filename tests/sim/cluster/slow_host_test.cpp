@@ -11,7 +11,7 @@ struct Path {
   const char* name = "";
   NodeIndex healthy = 1;         // subscribers
   std::uint64_t link_rate = 20;  // of the other hosts, as a multiple of the stream's rate
-  bool loans = true;
+  bool direct = true;
   bool positions = true;
   bool pattern = false;
   GroupMode mode = GroupMode::best_effort;
@@ -21,13 +21,13 @@ struct Path {
 };
 
 constexpr Path all_paths[] = {
-    {.name = "Tree", .loans = false},
-    {.name = "TreeOfTerminals", .healthy = 3, .loans = false, .healthy_flow = FlowPolicy::drop},
-    {.name = "DeepTree", .healthy = 20, .link_rate = 100, .loans = false, .deep = true},
+    {.name = "Tree", .direct = false},
+    {.name = "TreeOfTerminals", .healthy = 3, .direct = false, .healthy_flow = FlowPolicy::drop},
+    {.name = "DeepTree", .healthy = 20, .link_rate = 100, .direct = false, .deep = true},
     {.name = "Ordered", .mode = GroupMode::ordered},
     {.name = "OrderedRelayPlan", .healthy = 8, .link_rate = 3, .mode = GroupMode::ordered},
-    {.name = "Loan"},
-    {.name = "LoanFromTheSlowHost", .slow_root = true},
+    {.name = "DirectPath"},
+    {.name = "DirectPathFromTheSlowHost", .slow_root = true},
     {.name = "Route", .positions = false},
     {.name = "Pattern", .pattern = true},
     {.name = "PatternRoute", .positions = false, .pattern = true},
@@ -43,7 +43,7 @@ class SlowHost : public ClusterFixture {
 
   void prepare(const Path& path, std::uint64_t stream_rate, FlowPolicy slow_flow) {
     rate = stream_rate;
-    config.overlay.scribe.borrows = path.loans;
+    config.overlay.scribe.sends_directly = path.direct;
     if (path.deep) {
       config.overlay.pastry.b = 1;
       config.overlay.pastry.leaf_set_size = 4;
@@ -70,7 +70,7 @@ class SlowHost : public ClusterFixture {
   }
 
   // A root has to carry a group's first messages.
-  void begin_loan() { publish_for(1s, publisher, name); }
+  void begin_path() { publish_for(1s, publisher, name); }
 
   void stream_for(Duration span) {
     for (const MonoTime end = cluster->now() + span; cluster->now() < end; cluster->run_for(10ms)) {
@@ -106,7 +106,7 @@ class SlowHostOnPath : public SlowHost,
 TEST_P(SlowHostOnPath, DelaysNobodyElse) {
   const auto& [path, stream_rate] = GetParam();
   prepare(path, stream_rate, FlowPolicy::drop);
-  if (path.slow_root) begin_loan();
+  if (path.slow_root) begin_path();
   stream_for(20s);
   cluster->run_for(300ms);
   for (const VirtualSubscriber* subscriber : healthy) {
@@ -215,12 +215,13 @@ TEST_P(SlowHostWithPolicy, StillLosesNothingInAnOutage) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, SlowHostWithPolicy,
-                         testing::Values(Path{.name = "Tree", .loans = false}, Path{.name = "Loan"},
+                         testing::Values(Path{.name = "Tree", .direct = false},
+                                         Path{.name = "DirectPath"},
                                          Path{.name = "Route", .positions = false}),
                          [](const auto& test) { return test.param.name; });
 
 TEST_F(SlowHost, ItsBacklogDoesNotStopAnotherGroup) {
-  prepare({.loans = false}, 3'000'000, FlowPolicy::drop);
+  prepare({.direct = false}, 3'000'000, FlowPolicy::drop);
   std::string other = "b";
   while (cluster->root_of(PeerCluster::id_of(other)) != cluster->root_of(PeerCluster::id_of(name)))
     other += "b";
@@ -261,17 +262,13 @@ TEST_F(SlowHost, ASolePublisherEscapesFromItsRootsBacklog) {
   let_slow_host_catch_up();
 }
 
-// All messages of several publishers pass the root.
 TEST_F(SlowHost, PublishersReportARootThatLimitsThem) {
-  prepare({.slow_root = true}, 1'000'000, FlowPolicy::drop);
+  prepare({.mode = GroupMode::ordered, .slow_root = true}, 1'000'000, FlowPolicy::drop);
   const auto reports = [&] {
     return cluster->simulation().peer(publisher).scribe().counters().slow_root_waits;
   };
-  begin_loan();
-  stream_for(8s);
+  publish_for(1s, publisher, name);
   EXPECT_EQ(reports(), 0U);
-  let_slow_host_catch_up();
-  limit_slow_host(100'000);
   for (int round = 0; round < 100; ++round, cluster->run_for(100ms))
     for (const NodeIndex node : {0U, publisher}) cluster->send(node, {name}, {.bytes = 20'000});
   EXPECT_GT(reports(), 0U);

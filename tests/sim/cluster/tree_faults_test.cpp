@@ -126,7 +126,7 @@ TEST_F(TreeFaults, NobodyMissesAnythingInAnOrderedGroupWhileForwardersAreKilled)
 }
 
 TEST_F(TreeFaults, ABestEffortGroupLosesNothing) {
-  config.overlay.scribe.borrows = false;
+  config.overlay.scribe.sends_directly = false;
   kill_forwarders_under_load(GroupMode::best_effort);
   for (const VirtualSubscriber* one : subscribers)
     EXPECT_EQ(expect_exact_account(one->record()), 0U);
@@ -134,7 +134,7 @@ TEST_F(TreeFaults, ABestEffortGroupLosesNothing) {
 
 TEST_F(TreeFaults, ABestEffortGroupTellsExactlyWhatItLost) {
   config.overlay.scribe.retention_bytes_max = 0;
-  config.overlay.scribe.borrows = false;
+  config.overlay.scribe.sends_directly = false;
   kill_forwarders_under_load(GroupMode::best_effort);
   std::uint64_t lost = 0;
   for (const VirtualSubscriber* one : subscribers) lost += expect_exact_account(one->record());
@@ -199,7 +199,7 @@ INSTANTIATE_TEST_SUITE_P(OrderedAndRoot, DroppedChild,
 // and the ring's heartbeats, may keep their link alive.
 TEST_P(DroppedChild, RejoinsAlthoughItsParentSendsItOtherTraffic) {
   const auto [ordered, below_root] = GetParam();
-  config.overlay.scribe.borrows = config.overlay.scribe.path_collapse = false;
+  config.overlay.scribe.sends_directly = config.overlay.scribe.path_collapse = false;
   grow(ordered ? GroupMode::ordered : GroupMode::best_effort);
   limit_links(100'000'000);  // only such links report what they receive
   Simulation& simulation = cluster->simulation();

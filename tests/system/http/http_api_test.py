@@ -67,13 +67,13 @@ class HttpApi(WebCase):
             self.assertEqual([int(resumed.next()["payload"]) for _ in range(seen, 101)],
                              list(range(seen, 101)))
 
-    def test_without_a_cursor_a_best_effort_group_reports_what_was_missed(self):
+    def test_without_a_cursor_a_best_effort_group_reports_an_unknown_loss(self):
         events = self.events(self.b, "news", "?cursor=false")
         self.a.ok("/v1/groups/news/batch?ack=members", batch(range(10)))
         for _ in range(3):
             events.next()
         resumed = self.events(self.b, "news", headers={"Last-Event-ID": events.last_id})
-        self.assertEqual(resumed.next(), {"event": "lost", "count": 7, "cause": "not_subscribed"})
+        self.assertEqual(resumed.next(), {"event": "lost", "count": 0, "cause": "not_subscribed"})
 
     def test_a_stalled_subscriber_is_told_its_exact_loss(self):
         events = self.events(self.a, "flood")

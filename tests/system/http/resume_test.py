@@ -81,7 +81,10 @@ class Resume(WebCase):
         stream.close()
         self.a.publish("gauge", "current", "?ack=members")
         resumed = self.resume(self.b, "gauge", stream.last_id, "?last=true")
-        self.assertEqual(resumed.next(), UNKNOWN_LOSS | {"count": 1})
+        self.assertEqual(resumed.next()["payload"], "current")
+        without_cursor = stream.last_id.partition(".")[0]
+        resumed = self.resume(self.b, "gauge", without_cursor, "?last=true")
+        self.assertEqual(resumed.next(), UNKNOWN_LOSS)
         last = resumed.next()
         self.assertEqual((last["payload"], last["last"]), ("current", True))
         current = self.resume(self.b, "gauge", resumed.last_id, "?last=true")

@@ -73,7 +73,7 @@ class Routes(NatsCase):
             self.canopy(source, "publish", "sole", "early")
             return self.tree("sole")["sole_publisher"]
 
-        self.assertEqual(until(holder, "the loan"), "abc"[source])
+        self.assertEqual(until(holder, "the direct path"), "abc"[source])
         self.daemons[root].signal(signal.SIGSTOP)
         self.addCleanup(self.daemons[root].signal, signal.SIGCONT)
         self.assertIn(f"its root {'abc'[root]}", self.canopy(source, "publish", "sole", "late"))

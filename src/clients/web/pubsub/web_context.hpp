@@ -56,7 +56,9 @@ class ConnectionSink : public Sink {
   std::string after_text(StreamPosition position, std::uint32_t later = 0) {
     position.sequence -= position.sequence > later ? later : 0;
     cursor_.note(mark_.before(later));
-    return format_position(position, has_mark() ? cursor_.encode(cursor_streams_max) : "");
+    // An event without a mark, such as the last message, leaves the cursor where it was.
+    const bool needs_cursor = has_mark() || position.epoch == 0;
+    return format_position(position, needs_cursor ? cursor_.encode(cursor_streams_max) : "");
   }
 
   // What follows the position in `after` for all messages of the present run, if each appends its

@@ -279,6 +279,8 @@ void Follower::leave_group() {
 }
 
 void Follower::detach(boost::system::error_code reason) {
+  // A subscriber that reconnects continues from its position, so it has lost nothing yet.
+  if (subscription_->returns && reason == errc::shutting_down) enter(Stage::live);
   leave_group();
   subscription_->detach(reason);
 }
@@ -291,8 +293,10 @@ bool Follower::is_over(const scribe::OrderHistory* history) const {
 
 // What it has not been told nobody will.
 void Follower::tell_rest() {
-  miss({position_.epoch, position_.sequence + 1, 0,
-        stage_ == Stage::live ? LossCause::root_change : LossCause::slow_subscriber});
+  const LossCause cause = stage_ == Stage::live     ? LossCause::root_change
+                          : stage_ == Stage::behind ? LossCause::slow_subscriber
+                                                    : LossCause::not_subscribed;
+  miss({position_.epoch, position_.sequence + 1, 0, cause});
   position_ = {};
   enter(Stage::live);
 }

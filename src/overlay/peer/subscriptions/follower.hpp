@@ -30,7 +30,7 @@ Gap to_gap(const scribe::Missed& missed);
 
 class LogReader;
 
-// A subscription that continues an earlier one from its cursor (memberships_resuming.cpp).
+// A subscription that continues an earlier one from its cursor (cursors.hpp).
 struct Resuming {
   // Of what may be missing beyond the messages that the root has listed.
   enum class Report : std::uint8_t { undecided, warned, done };
@@ -40,6 +40,7 @@ struct Resuming {
   Report report = Report::undecided;
   const delivery::Recipient* pattern = nullptr;  // It is set if the subscription is to a pattern.
   bool precedes_log = false;   // the group has become durable, and its log is read after the replay
+  bool has_counted = false;    // its replay has reported a loss, which the member may find too
   bool was_passed_by = false;  // publishers may have sent nothing for it for some time
 };
 
@@ -62,13 +63,13 @@ class Follower {
   bool takes_route = false;                   // it ignores the multicasts that also took the routes
   FlowPolicy live_policy = FlowPolicy::drop;  // for the time after its group
   LagDetector lag;
-  std::uint64_t metered_losses = 0;   // see Memberships::meter_losses()
+  std::uint64_t metered_losses = 0;   // see SubscriberFlow::meter_losses()
   std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
   // For a subscription that is older than its group's log: from when it is owed stored messages,
   // and until when unstored ones, or reports of their loss, may still arrive.
   MonoTime owed_since{}, live_until = never;
 
-  bool renews_last = false;  // a timer will call Memberships::renew_last()
+  bool renews_last = false;  // a timer will call LastFinder::renew()
   bool takes_marks = false;  // for its subscriber's cursor
   // Until then, publishers may still report that they had not known its pattern. Such a report
   // would not follow the subscriber to another peer.

@@ -15,8 +15,9 @@
 
 namespace canopy::detail {
 
-// The position of a subscription to a best-effort group. It only says that there is a past.
-inline constexpr StreamPosition best_effort_position{0, 1};
+// The position of a subscription to a best-effort group. It only says that there is a past. Bridges
+// store {0, 1} before their first join.
+inline constexpr StreamPosition best_effort_position{0, 2};
 
 class ReadPosition {
  public:

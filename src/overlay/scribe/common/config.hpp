@@ -105,10 +105,10 @@ struct Config {
   std::uint32_t planned_groups_max = 256;                 // per node
   std::size_t plan_bytes_max = std::size_t{96} << 20;     // stored chunks of all groups
 
-  // Loans (loan/README.md).
-  bool borrows = true;
-  std::uint32_t loans_max = 65'536;  // that a node holds
-  std::uint32_t loan_members_max = 32;
+  // Direct paths (direct/README.md).
+  bool sends_directly = true;
+  std::uint32_t direct_paths_max = 65'536;  // that a node has
+  std::uint32_t path_members_max = 32;
 
   // Recovery (recovery/README.md).
   std::size_t retention_bytes_max = std::size_t{64} << 20;  // of what this node has published

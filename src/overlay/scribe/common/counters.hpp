@@ -161,11 +161,11 @@ namespace canopy::scribe {
           {"plan.requests_repeated", "Times a source was asked again for a missing chunk."})       \
   COUNTER(chunks_fetched, {"plan.chunks_fetched",                                                  \
                            "Chunks served to tree children whose sources had not delivered."})     \
-  COUNTER(loans_taken, {"route.loans_taken", "Times this peer became a group's sole publisher."})  \
-  COUNTER(loans_revoked,                                                                           \
-          {"route.loans_revoked", "Sole publishers that stopped answering this root."})            \
-  COUNTER(loan_messages, {"route.messages_numbered",                                               \
-                          "Messages sent straight to the members by a sole publisher."})           \
+  COUNTER(paths_started, {"route.loans_taken", "Direct paths that this peer has started."})        \
+  COUNTER(paths_expired,                                                                           \
+          {"route.loans_revoked", "Direct paths whose publishers stopped answering this root."})   \
+  COUNTER(direct_messages,                                                                         \
+          {"route.messages_numbered", "Messages sent straight to the members on direct paths."})   \
   COUNTER(messages_resent, {"recovery.messages_resent",                                            \
                             "Published messages that were sent again for subscribers."})           \
   COUNTER(messages_recovered, {"recovery.messages_recovered",                                      \

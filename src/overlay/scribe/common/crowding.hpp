@@ -1,8 +1,8 @@
 // Decides, once for the whole peer, whether sending a copy to each receiver overloads its link.
 //
-// Trees, loans and routes count their copies here, as if they sent all of them directly. The peer
-// becomes *crowded* when several links that carry most of those copies have queued for 50 ms, or
-// hold a burst. It calms down when its traffic would have fitted half of the link for ten
+// Trees, direct paths and routes count their copies here, as if they sent all of them directly. The
+// peer becomes *crowded* when several links that carry most of those copies have queued for 50 ms,
+// or hold a burst. It calms down when its traffic would have fitted half of the link for ten
 // heartbeats. No I/O. Not thread-safe.
 #pragma once
 

@@ -23,7 +23,7 @@
 
 namespace canopy::scribe {
 
-class LoanCarrier;
+class PathCarrier;
 namespace recovery {
 struct Page;
 struct SurveyReply;
@@ -69,27 +69,12 @@ class Events : public NameMemory {
   virtual void gap(const Id& /*group*/, const Missed& /*missed*/) {}
   // In a best-effort group: messages did not arrive. A count of 0 means that the number is unknown.
   virtual void lost(const Id& /*group*/, std::uint64_t /*count*/, LossCause /*cause*/) {}
-  // As lost(), but the messages may yet be recovered. If they are not, lost() follows.
-  virtual void doubted(const Id& /*group*/, std::uint64_t /*count*/, LossCause /*cause*/) {}
 
   // An item from before this node's history, in answer to Scribe::replay().
   virtual void replayed(const OrderItem& /*item*/) {}
   // The answers to Scribe::survey() and Scribe::fetch(). A reply with the number 0 is only news.
   virtual void surveyed(const Id& /*group*/, const recovery::SurveyReply& /*reply*/) {}
   virtual void fetched(const Id& /*group*/, const recovery::Page& /*page*/, MonoTime /*made_at*/) {}
-
-  // Asked before each batch leaves this node, and at a root after became_joinable(). After `false`,
-  // the group's publishes wait for Scribe::resume_publishing(). Must not call Scribe.
-  virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
-    return true;
-  }
-  // Whether this node knows of a pattern that matches the name. Must not call Scribe.
-  virtual bool has_patterns(const wire::GroupName& /*name*/) { return false; }
-  // This root passes on another peer's message to a created group. Must not call Scribe.
-  virtual void published_at_root(const Id& /*group*/, const wire::GroupName& /*name*/) {}
-  // This root has created a group whose joins were refused until now, so earlier answers of
-  // ready_to_publish() are void. Must not call Scribe.
-  virtual void became_joinable(const Id& /*group*/) {}
 
   // A publish to a durable group is stored before it is multicast. stores() says whether the group
   // is known to be durable. store() returns false if this host has no access to storage; otherwise
@@ -106,11 +91,11 @@ class Events : public NameMemory {
 
   // Whether publishers may bypass roots, which they may not while a peer limits rates. Must not
   // call Scribe.
-  virtual bool allows_loans() { return false; }
-  // Whether other peers may hold loans. One that is starting cannot rule that out.
-  virtual bool expects_loans() { return false; }
+  virtual bool allows_direct_paths() { return false; }
+  // Whether other peers may have direct paths. One that is starting cannot rule that out.
+  virtual bool expects_direct_paths() { return false; }
   // Null if the host has none.
-  virtual LoanCarrier* carrier() { return nullptr; }
+  virtual PathCarrier* carrier() { return nullptr; }
   // Asks for a call of Scribe::end_turn() once the work that is ready now has been done.
   virtual void request_end_of_turn() {}
 
@@ -161,8 +146,6 @@ class Events : public NameMemory {
   // not kept: `what`, in words for people.
   virtual void root_state_lost(const wire::GroupName& /*group*/, const std::string& /*what*/) {}
   // What Scribe::root_state() returns for the group may have changed. Must not call Scribe.
-  // A loan has ended while no root knew of it, so members that joined elsewhere lack its messages.
-  virtual void loan_unaccounted(const wire::GroupName& /*name*/) {}
   virtual void root_state_changed(const Id& /*group*/) {}
   // Whether a log captures the name, which then counts as created. Must not call Scribe.
   virtual bool is_log_subject(const wire::GroupName& /*name*/) { return false; }

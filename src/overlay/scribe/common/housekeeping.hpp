@@ -11,13 +11,9 @@ inline bool is_housekeeping(const wire::GroupName& name) noexcept {
   return name.creator.starts_with("$canopy-") && !is_filter_group(name);
 }
 
-// In the groups with this prefix, publishers announce names to pattern subscribers.
-inline constexpr std::string_view announcements_prefix = "subscribers:";
-
 // Whether publishers keep the group's messages, because applications would be told of their loss.
 inline bool is_recoverable(const wire::GroupName& name) noexcept {
-  if (!is_housekeeping(name)) return name.name != placement_group_name;
-  return is_internal(name) && name.name.starts_with(announcements_prefix);
+  return !is_housekeeping(name) && name.name != placement_group_name;
 }
 
 // A crowded peer's messages to many names share one of these (overlay/channel/carrier.hpp).

@@ -1,5 +1,5 @@
 // Judges whether a peer that this node sends to has stopped answering, or has a link that is too
-// slow. Channels (overlay/channel/sender.hpp) and loans (../loan/loan_sender.hpp) keep one
+// slow. Channels (overlay/channel/sender.hpp) and direct paths (../direct/sender.hpp) keep one
 // ReceiverHealth for each peer, choose its limits, and act on its verdicts.
 //
 // Time is counted in the sender's ticks, so that a pause of this process is not blamed on the peer.
@@ -24,9 +24,9 @@ class ReceiverHealth {
   enum class Stage : std::uint8_t {
     answering,  // Publishes wait for the peer's receipts.
     overdue,    // Publishes complete without its receipts, and the sender keeps its messages.
-    silent,     // The sender works around it. A loan ignores its window, and a channel gives the
-                // jobs that may run twice to other members.
-    down,       // The sender keeps nothing for it. A loan removes the member instead.
+    silent,     // The sender works around it. A direct path ignores its window, and a channel gives
+                // the jobs that may run twice to other members.
+    down,       // The sender keeps nothing for it. A direct path removes the member instead.
   };
 
   // The number of ticks for which a peer may leave the sender without an answer.
@@ -108,8 +108,9 @@ class ReceiverHealth {
     }
   }
 
-  // The rule of loans, which only return to the tree for a slow link. It judges each period on its
-  // own. The first congested tick begins a period, and so does every `period_ticks`th after it.
+  // The rule of direct paths, which only return to the tree for a slow link. It judges each period
+  // on its own. The first congested tick begins a period, and so does every `period_ticks`th after
+  // it.
   bool begins_period(unsigned period_ticks) const noexcept {
     return (congested_ticks_ - 1) % std::max(period_ticks, 1U) == 0;
   }

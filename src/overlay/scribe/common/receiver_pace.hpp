@@ -1,5 +1,6 @@
 // Finds the receivers that are *late*: much slower than the others that a peer sends to. Trees,
-// loans and channels stop waiting for a late receiver whose subscribers all have `--flow drop`.
+// direct paths and channels stop waiting for a late receiver whose subscribers all have `--flow
+// drop`.
 //
 // The rule is relative because equal delays come from the sender's own link, and passing over its
 // receivers would then help nobody. No I/O and no clock.

@@ -1,5 +1,5 @@
-// Pure functions that channels, loans, trees and relay plans share about a peer that they send to:
-// whether it is on another machine, and how long its receipts may take.
+// Pure functions that channels, direct paths, trees and relay plans share about a peer that they
+// send to: whether it is on another machine, and how long its receipts may take.
 #pragma once
 
 #include "overlay/scribe/common/config.hpp"

@@ -15,60 +15,11 @@ LossMeter& meter_of(Group& group) {
 }  // namespace
 
 void LossReports::begin_reign(Group& group, const Id& id, std::uint64_t previous) {
-  if (group.order) {  // An ordered group has positions instead of these numbers.
-    set_loan(group, id, {});
-    return;
-  }
+  if (group.order) return;  // An ordered group has positions instead of these numbers.
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   ++reigns_;
   group.last_number = loss_number(self.id, self.incarnation, reigns_, 0);
-  follow(group, id, {group.last_number, previous}, {});
-}
-
-void LossReports::inherit_loan(Group& group, const Id& id, std::uint64_t number,
-                               const wire::LoanRef& loan) {
-  group.last_number = number;
-  follow(group, id, {number}, loan);
-  group.grant_loan();
-}
-
-void LossReports::set_loan(Group& group, const Id& id, const wire::LoanRef& loan) {
-  if (loan != group.loan()) follow(group, id, state(group), loan);
-}
-
-// Members follow any number of announced changes of reign, but a position outlasts only one.
-void LossReports::expire_positions(Group& group, const Id& id) {
-  for (int change = 0; change < 2; ++change) begin_reign(group, id, group.last_number);
-}
-
-void LossReports::follow(Group& group, const Id& id, const wire::StreamState& stream,
-                         const wire::LoanRef& loan) {
-  const wire::LoanRef before = group.loan();
-  const bool was_lent = group.is_lent();
-  group.announce_loan(loan);
-  if (was_lent && group.serves_as_root())
-    recovery_->ledgers().note_witness(group, id, before.holder);
-  // A new root has found the loan of the one that failed, before it numbered anything itself.
-  if (loan && group.losses) {
-    const bool dropped = group.losses->drop_unused_reign(stream.latest);
-    if (dropped && !group.losses->knows_reign_of(stream.latest))
-      tell(group, id, 0, LossCause::root_change);
-  }
-  // A parent may have the borrower's messages long before its child, so its progress within the
-  // same loan and reign is no sign of a loss.
-  const bool continues_loan =
-      loan && loan == before && same_reign(stream.latest, state(group).latest);
-  if (!continues_loan) expect(group, id, stream);
-  if (loan != before) {
-    const bool has_other_news = announcements_.contains(id);
-    announcements_.cancel(id);
-    const bool announced = announce(id);
-    // The start of a loan alone needs no repeat, because the borrower notices a lost announcement
-    // by the reports that it lacks.
-    if (announced && (!loan || has_other_news || repeats_.contains(id)))
-      core_.start_timer(repeats_, id, core_.now() + core_.config.heartbeat_interval);
-  }
-  if (loan || before) listener_.loan_announced(group, id, before, stream.latest);
+  expect(group, id, {group.last_number, previous});
 }
 
 // A meter explains a reign only by the one just before it, so children must hear of each handover,
@@ -82,7 +33,7 @@ void LossReports::announce_reign(const Id& id) {
 
 void LossReports::number(Group& group, wire::Multicast& message) {
   // A late message from another root also shows that members may have missed something.
-  if (group.is_lent() || group.last_number == 0 || state(group).latest != group.last_number)
+  if (group.last_number == 0 || state(group).latest != group.last_number)
     begin_reign(group, message.group);
   group.last_number += message.count;
   message.sequence = group.last_number;
@@ -95,21 +46,13 @@ wire::StreamState LossReports::state(const Group& group) {
 
 void LossReports::begin_membership(Group& group) {
   if (!group.losses) return;
-  group.losses->take_lost(core_.now(), LossCause::peer_failure);
-  group.losses->take_lost(core_.now(), LossCause::congestion);
+  group.losses->take_lost(core_.now());
   group.losses->take_root_change(core_.now());
 }
 
 void LossReports::received(Group& group, const wire::Multicast& message) {
-  meter_of(group).note(message.sequence, core_.now(), message.count,
-                       message.after_congestion ? LossCause::congestion : LossCause::peer_failure);
+  meter_of(group).note(message.sequence, core_.now(), message.count);
   schedule_report(group, message.group);
-}
-
-void LossReports::received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count,
-                           LossCause cause) {
-  meter_of(group).note(last, core_.now(), count, cause);
-  schedule_report(group, id);
 }
 
 void LossReports::expect(Group& group, const Id& id, const wire::StreamState& stream) {
@@ -118,7 +61,7 @@ void LossReports::expect(Group& group, const Id& id, const wire::StreamState& st
   meter_of(group).expect(stream, core_.now());
   schedule_report(group, id);
   if (group.losses->oldest() != never && state(group) != before)
-    recovery_->receiver().suspect(group, id);
+    recovery_->receiver().suspect_early(group, id);
   // Other children learn the position from their JoinAck.
   const bool has_attached_child = std::ranges::any_of(
       group.children, [](const Child& child) { return child.answered_for != 0; });
@@ -131,22 +74,14 @@ void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
   Group* group = table_.find(update.group);
   if (!group || group->standing() == Standing::root) return;
   if (from != group->parent() && group->parent()) return;
-  if (group->root_role()) {
-    expect(*group, update.group, update.stream);
-    return;
-  }
-  // A loan has ended, so this node's stored last message may be out of date.
-  if (group->loan() && !update.loan && !group->order)
-    table_.last.heard_of(update.group, update.last);
-  follow(*group, update.group, update.stream, update.loan);
+  expect(*group, update.group, update.stream);
 }
 
 // An announcement to a child that cannot be reached breaks the link again, so the next one waits.
 void LossReports::link_broken(PeerRef peer) {
   for (const auto& [id, group] : table_.groups) {
-    if (count_of(state(group).latest) == 0 || !group.children.contains(peer) ||
-        announcements_.contains(id))
-      continue;
+    const bool has_news = count_of(state(group).latest) != 0 || group.direct;
+    if (!has_news || !group.children.contains(peer) || announcements_.contains(id)) continue;
     const Duration pause = repeats_.contains(id) ? core_.config.heartbeat_interval / 4 : Duration();
     core_.start_timer(announcements_, id, core_.now() + pause);
   }
@@ -156,11 +91,11 @@ void LossReports::schedule_report(Group& group, const Id& id) {
   const MonoTime oldest = group.losses->oldest();
   if (oldest == never || reports_.contains(id)) return;
   core_.start_timer(reports_, id, oldest + patience());
-  recovery_->receiver().suspect(group, id);
+  recovery_->receiver().suspect_early(group, id);
 }
 
 void LossReports::tell(Group& group, const Id& id, std::uint64_t count, LossCause cause) {
-  const bool may_recover = recovery_->receiver().doubt(group, id, count, cause);
+  const bool may_recover = recovery_->receiver().suspect(group, id);
   if (!may_recover) tell_now(group, id, count, cause);
 }
 
@@ -176,19 +111,14 @@ void LossReports::tell_now(const Group& group, const Id& id, std::uint64_t count
 
 // Reports what has been missing since `due` or longer.
 void LossReports::report_due(Group& group, const Id& id, MonoTime due) {
-  for (const LossCause cause : {LossCause::peer_failure, LossCause::congestion}) {
-    if (const std::uint64_t count = group.losses->take_lost(due, cause))
-      tell(group, id, count, cause);
-  }
-  if (!group.losses->take_root_change(due)) return;
-  // A new root that adopts a loan begins two reigns, which need only one report.
-  if (group.loan()) group.losses->take_root_change(due + patience() / 2);
-  tell(group, id, 0, LossCause::root_change);
+  if (const std::uint64_t count = group.losses->take_lost(due))
+    tell(group, id, count, LossCause::peer_failure);
+  if (group.losses->take_root_change(due)) tell(group, id, 0, LossCause::root_change);
 }
 
 void LossReports::close(Group& group, const wire::JoinRefused& end) {
   LossMeter& meter = meter_of(group);
-  if (end.last.epoch == 0) meter.expect({end.last.sequence}, core_.now(), LossCause::congestion);
+  if (end.last.epoch == 0) meter.expect({end.last.sequence}, core_.now());
   report_due(group, end.group, core_.now());
   if (end.cut_off) tell(group, end.group, 0, LossCause::peer_failure);
 }
@@ -214,12 +144,11 @@ void LossReports::schedule_announcement(const Id& id) {
 bool LossReports::announce(const Id& id) {
   const Group* group = table_.find(id);
   if (!group || state(*group).latest == 0) return false;
+  table_.announce_paths(*group, id);
   for (const Child& child : group->children) {
     // A child whose messages are being dropped learns the count with its cause later.
     if (!group->may_get(child) || flow_.is_dropping(id, child.peer)) continue;
-    table_.send_in_order(
-        *group, child.peer,
-        wire::StreamUpdate{id, state(*group), group->loan(), table_.last.newest(id)});
+    table_.send_in_order(*group, child.peer, wire::StreamUpdate{id, state(*group)});
   }
   return !group->children.empty();
 }

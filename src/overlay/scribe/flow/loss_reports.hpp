@@ -1,12 +1,12 @@
-// Tells the members of best-effort groups what they have missed, and why.
+// Counts a best-effort tree's multicasts, so that its members notice when some are missing.
 //
 // The root numbers its multicasts, and every tree node follows the numbers in a LossMeter. A node
 // learns where to start from its JoinAck, so it also notices the loss of the first message after
-// joining. After a repair or a change of root, parents announce their position, so it notices the
+// joining. After a repair or a change of root, parents announce their number, so it notices the
 // loss of the last one too.
 //
-// A *reign* is one unbroken series of numbers (state/loss_meter.hpp). The announcements of
-// positions also tell the tree of loans (../loan/README.md). Not thread-safe.
+// A missing number only prompts a member to read the ledger (../recovery/receiver.hpp). It is
+// reported only in groups without recovery, whose users repair a loss themselves. Not thread-safe.
 #pragma once
 
 #include "overlay/scribe/common/deadline_set.hpp"
@@ -19,29 +19,12 @@ class LazyRecovery;
 
 class LossReports {
  public:
-  class Listener {
-   public:
-    // The group has a loan, or had the loan `before` until now.
-    virtual void loan_announced(Group& group, const Id& id, const wire::LoanRef& before,
-                                std::uint64_t latest) = 0;
-
-   protected:
-    ~Listener() = default;
-  };
-
-  LossReports(Environment& core, GroupTable& table, LazyRecovery& recovery, const FlowControl& flow,
-              Listener& listener)
-      : core_(core), table_(table), recovery_(recovery), flow_(flow), listener_(listener) {}
+  LossReports(Environment& core, GroupTable& table, LazyRecovery& recovery, const FlowControl& flow)
+      : core_(core), table_(table), recovery_(recovery), flow_(flow) {}
 
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
-  // over; with 0, members are told that they may have missed messages. It ends any loan.
+  // over; with 0, members are told that they may have missed messages.
   void begin_reign(Group& group, const Id& id, std::uint64_t previous = 0);
-  // This node, the new root, continues a reign whose numbers are lent, instead of beginning one.
-  void inherit_loan(Group& group, const Id& id, std::uint64_t number, const wire::LoanRef& loan);
-  // The root tells the tree of a loan, or of its end.
-  void set_loan(Group& group, const Id& id, const wire::LoanRef& loan);
-  // The root retires all positions so far. Resuming from one then gives a loss of unknown size.
-  void expire_positions(Group& group, const Id& id);
   // Tells the children at once if the latest reign began with a handover.
   void announce_reign(const Id& id);
   // Assigns the next numbers to the message.
@@ -53,12 +36,6 @@ class LossReports {
   // Forgets the losses from before this node became a member.
   void begin_membership(Group& group);
   void received(Group& group, const wire::Multicast& message);
-  // The `count` messages up to `last` have arrived. A count of 0 only says that they were sent.
-  void received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count,
-                LossCause cause = LossCause::peer_failure);
-  // Does what expect() does, and also adopts the loan, which may be empty.
-  void follow(Group& group, const Id& id, const wire::StreamState& stream,
-              const wire::LoanRef& loan);
   // The messages up to `stream.latest` have been sent, so any that do not arrive are lost.
   void expect(Group& group, const Id& id, const wire::StreamState& stream);
   void on_update(PeerRef from, const wire::StreamUpdate& update);
@@ -66,8 +43,6 @@ class LossReports {
   void close(Group& group, const wire::JoinRefused& end);
   // Messages to this peer may have been lost with its connection.
   void link_broken(PeerRef peer);
-  // Reports the loss unless the messages may be recovered. A count of 0 means an unknown number.
-  void tell(Group& group, const Id& id, std::uint64_t count, LossCause cause);
   // Reports the loss to this node's member, if there is one, without trying to recover it.
   void tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
   // The children will be told this node's position in the next tick.
@@ -80,6 +55,7 @@ class LossReports {
 
  private:
   void schedule_report(Group& group, const Id& id);
+  void tell(Group& group, const Id& id, std::uint64_t count, LossCause cause);
   void report(Group& group, const Id& id);
   void report_due(Group& group, const Id& id, MonoTime due);
   bool announce(const Id& id);
@@ -90,7 +66,6 @@ class LossReports {
   GroupTable& table_;
   LazyRecovery& recovery_;
   const FlowControl& flow_;
-  Listener& listener_;
   std::uint64_t reigns_ = 0;       // This node has begun so many reigns, in all groups together.
   DeadlineSet<Id> reports_;        // The group's oldest missing message then counts as lost.
   DeadlineSet<Id> announcements_;  // The group's children are then told its position.

@@ -86,7 +86,10 @@ void Ordering::drop(Group& group, const Id& id) {
   }
   core_.counters.publishes_shed += order.waiting.take_all(core_.now()).size();
   group.order.reset();
-  if (last && group.is_member()) recovery_->receiver().loosen(group, id);
+  if (last && group.is_member()) {
+    group.recovery.inbox.reset();
+    recovery_->receiver().begin_membership(group, id);
+  }
   timers_.cancel(id);
 }
 

@@ -102,7 +102,7 @@ class Ordering {
     wire::Position end;
     PeerRef source;
   };
-  static Recovery recoverable(const Group& group, bool has_list);
+  static Recovery recoverable(const Group& group, std::uint64_t checked_epoch = UINT64_MAX);
   // No message gets a place any more: the group is being handed over.
   void freeze(Group& group);
   // This node is not the root any more, and gives no positions.

@@ -71,14 +71,14 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
   return epoch;
 }
 
-// With an access list, a child must not supply messages that the root has not checked. Publishers
-// then resend everything that a child lacks.
-Ordering::Recovery Ordering::recoverable(const Group& group, bool has_list) {
+// The roots up to `checked_epoch` are known to have applied the access list. A child must not
+// supply the messages of a later one, so publishers resend everything that such a child lacks.
+Ordering::Recovery Ordering::recoverable(const Group& group, std::uint64_t checked_epoch) {
   Recovery recovery{group.position(), {}};
   if (!group.order) return recovery;
   for (const Refill& owed : group.order->refills.all()) {
     if (!group.children.contains(owed.peer)) continue;
-    if (!has_list) {
+    if (owed.cursor.epoch <= checked_epoch) {
       if (owed.cursor > recovery.end) recovery = {owed.cursor, owed.peer};
     } else if (!group.position() && (!recovery.end || owed.cursor < recovery.end)) {
       recovery.end = owed.cursor;

@@ -1,4 +1,4 @@
-// The positions that roots of ordered groups, or logs, have given to this node's kept messages.
+// The positions that roots of ordered groups have given to this node's kept messages.
 // After a change of root, they tell which messages the new root lacks.
 //
 // Messages with consecutive positions share an entry. At the limits, a group forgets its oldest

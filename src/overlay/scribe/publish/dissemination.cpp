@@ -41,7 +41,7 @@ bool is_partly_known(const Group& group, const wire::Publish& publish) {
 
 Dissemination::Dissemination(Environment& core, GroupTable& table, Roots& roots, Tree& tree,
                              Ordering& ordering, Tracking& tracking, Publisher& publisher,
-                             FlowControl& flow, LossReports& losses, Loans::Owner& loans)
+                             FlowControl& flow, LossReports& losses, DirectPaths::Owner& direct)
     : core_(core),
       table_(table),
       roots_(roots),
@@ -51,7 +51,7 @@ Dissemination::Dissemination(Environment& core, GroupTable& table, Roots& roots,
       publisher_(publisher),
       flow_(flow),
       losses_(losses),
-      loans_(loans),
+      direct_(direct),
       admission_(core.config) {}
 
 // --- At the root ---
@@ -64,31 +64,27 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
   if (!is_retry && roots_.must_wait(publish.group)) return refuse_for_now(publish);
-  roots_.note_publisher(publish.group, publish.origin);
-  if (is_crowded(core_)) loans_.make_loans().lender().offer(*group, publish);
-  if (loans_.loans && !is_retry) loans_.loans->lender().on_publish(*group, publish);
+  roots_.publishers().add(publish.group, publish.origin);
+  if (is_crowded(core_)) direct_.make_paths().registry().invite(*group, publish);
   if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&
                    can_admit(*group, publish))) {
     serve_allowed(publish, way);
   } else {
     if (group->standing() == Standing::handing_over) roots_.send_state_ahead(publish.group);
+    // A held publish does not remember its way.
+    if (publish.ack == wire::AckMode::none && group->standing() == Standing::root)
+      acknowledge(publish, {}, way);
     hold(publish);
   }
 }
 
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
-  return group.standing() == Standing::root && !group.is_lent() &&
-         !(group.order && group.order->is_catching_up()) && !roots_.awaits_orphans(publish.group) &&
-         !roots_.delays_publishes(publish.group) && flow_.has_credit(group, publish) &&
+  return group.standing() == Standing::root && !(group.order && group.order->is_catching_up()) &&
+         !roots_.awaits_orphans(publish.group) &&
+         !roots_.publishers().delays_publishes(publish.group) && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
-         host_is_ready(group, publish) && table_.plans->admits(group, publish);
-}
-
-// The publisher has asked its own host, but perhaps before the group could be joined.
-bool Dissemination::host_is_ready(const Group& group, const wire::Publish& publish) const {
-  return !group.unannounced || core_.departing ||
-         core_.events.ready_to_publish(publish.group, publish.name);
+         table_.plans->admits(group, publish);
 }
 
 void Dissemination::hold(const wire::Publish& publish) {
@@ -216,12 +212,9 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     for (const wire::Publish& single : wire::split(publish)) serve_allowed(single, Way::direct);
     return;
   }
-  group->unannounced = false;
-  if (!group->is_member() && group->children.empty()) roots_.note_published(publish.group);
-  const wire::GroupState& state = roots_.record(publish.group)->state;
-  group->orders.ignore_subscribers = state.ignore_subscribers;
-  if (state.created && !publish.in_filters && publish.origin != core_.self)
-    core_.events.published_at_root(publish.group, publish.name);
+  if (!group->is_member() && group->children.empty())
+    roots_.eviction().note_published(publish.group);
+  group->orders.ignore_subscribers = roots_.record(publish.group)->state.ignore_subscribers;
   if (tracked && !tracking_.has_room_for(publish.body)) {
     // The answer then says of nobody that he has it.
     ++core_.counters.tracked_refused;
@@ -406,10 +399,6 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   const bool late = !awaited && group->in_tree() && from && from != group->parent() &&
                     group->seen_since_attached() >= window_of(*group);
   const bool forgotten = (received || late) && !group->has_seen(message.id);
-  // The member's count of losses stays exact if it does not get what was reported as lost. The
-  // children may still be waiting for it.
-  const bool overdue =
-      !tracked && group->losses && group->losses->has_accounted_for(message.sequence);
   if (!forgotten) losses_.received(*group, message);
   const bool fresh = !forgotten && group->first_sight(message.id, window_of(*group), message.count);
   if (from) tree_.on_multicast(*group, message.group, from, fresh);
@@ -422,9 +411,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   if (asks) tracking_.begin(*group, message, from, false, group->is_member());
   // A retry that another root has numbered again goes on, or the subtree would miss that number.
   const bool renumbered = !fresh && !received && group->losses->has_received(message.sequence);
-  if (fresh || asks || renumbered)
-    spread(message, *group, from,
-           fresh && (!overdue || recovery::Receiver::reclaim(*group, message)));
+  if (fresh || asks || renumbered) spread(message, *group, from, fresh);
 }
 
 // A later round goes the same way; who was a member then has had the message.

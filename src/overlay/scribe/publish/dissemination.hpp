@@ -27,7 +27,7 @@ class Dissemination {
  public:
   Dissemination(Environment& core, GroupTable& table, Roots& roots, Tree& tree, Ordering& ordering,
                 Tracking& tracking, Publisher& publisher, FlowControl& flow, LossReports& losses,
-                Loans::Owner& loans);
+                DirectPaths::Owner& direct);
 
   // --- At the root ---
   enum class Way { routed, direct };
@@ -66,7 +66,6 @@ class Dissemination {
   bool may_publish(const wire::Publish& publish, Way way);
   void serve_allowed(const wire::Publish& publish, Way way);
   bool can_admit(const Group& group, const wire::Publish& publish) const;
-  bool host_is_ready(const Group& group, const wire::Publish& publish) const;
   void hold(const wire::Publish& publish);
   void serve_held(const wire::Publish& publish);
   void notify(const Admission::Notice& notice);
@@ -90,7 +89,7 @@ class Dissemination {
   Publisher& publisher_;
   FlowControl& flow_;
   LossReports& losses_;
-  Loans::Owner& loans_;
+  DirectPaths::Owner& direct_;
   Admission admission_;
   MonoTime notify_at_ = never;
   MonoTime admit_from_{};  // admit() pauses until then

@@ -34,11 +34,17 @@ bool of_its_mode(const Group& group, const wire::Position& stamp) {
   return !stamp || (group.order != nullptr) == of_an_order(stamp);
 }
 
+// A deposited message gets a later stamp than that of its place in the tree, if it has one.
+bool has_own_stamp(const wire::LastReply& reply) {
+  const wire::Position place = stamp_of(multicast_of(reply));
+  return reply.epoch != 0 ? place == reply.stamp : place <= reply.stamp;
+}
+
 // What may be from before this root's reign, or of what it has sent itself.
 bool possible(const Group& group, const RootRecord* record, const wire::Position& stamp) {
   if (!record || !record->is_own()) return false;
   if (stamp.epoch != record->state.epoch) return stamp.epoch < record->state.epoch;
-  if (!group.order) return (stamp.sequence & ~best_effort_stamp) <= count_of(group.last_number);
+  if (!group.order) return stamp <= stamp_of({.sequence = group.last_number, .reign = stamp.epoch});
   return group.order->sequencer && stamp <= group.order->sequencer->last();
 }
 
@@ -54,9 +60,45 @@ void LastMessages::ask(const Id& id, LastCompletion done) {
   }
   boost::system::error_code error;
   if (core_.departing) error = errc::shutting_down;
-  std::optional<wire::Multicast> message;
-  if (const auto kept = table_.last.find(id); group && kept) message = multicast_of(*kept);
+  const std::optional<wire::Multicast> message = group ? latest(id) : std::nullopt;
   core_.upcalls.call([done = std::move(done), error, message] { done(error, message); });
+}
+
+// Returns the later of the tree's last message and the last one from a direct path.
+std::optional<wire::Multicast> LastMessages::latest(const Id& id) const {
+  const Group* group = table_.find(id);
+  std::optional<wire::LastReply> kept = table_.last.find(id);
+  const std::optional<wire::LastReply> direct = table_.last_direct.find(id);
+  if (direct && group && !group->order && !group->orders.durable &&
+      (!kept || table_.last.is_later(id, direct->id, table_.last_direct.passed_at(id))))
+    kept = direct;
+  return kept ? std::optional(multicast_of(*kept)) : std::nullopt;
+}
+
+// The message that stays gets a new stamp, because peers below know only the stamps of the tree.
+void LastMessages::deposit(const Group& group, std::uint64_t epoch, wire::LastReply message) {
+  const Id id = message.group;
+  const wire::Position known =
+      std::max(table_.last.newest(id), stamp_of({.sequence = group.last_number, .reign = epoch}));
+  const MonoTime published_at = core_.now() - std::chrono::milliseconds(message.age_ms);
+  if (!table_.last.is_later(id, message.id, published_at)) {
+    if (table_.last.find(id)) return;
+    table_.last.disbelieve(id);
+    message = table_.last.find(id, core_.now()).value();
+  }
+  message.stamp = {known.epoch, known.sequence + 1};
+  const wire::Position stamp = message.stamp;
+  table_.keep_last(table_.last, std::move(message));
+  spread(group, id, stamp);
+  finish(id);
+}
+
+void LastMessages::doubt(const Group& group, const Id& id, std::uint64_t epoch) {
+  wire::Position stamp =
+      std::max(table_.last.newest(id), stamp_of({.sequence = group.last_number, .reign = epoch}));
+  ++stamp.sequence;
+  table_.last.heard_of(id, stamp);
+  spread(group, id, stamp);
 }
 
 // Whether what is here is the last one.
@@ -93,7 +135,8 @@ void LastMessages::ask_parent(const Group& group, const Id& id) {
 }
 
 void LastMessages::tick() {
-  if (table_.last.settle_at() <= core_.now()) table_.last.settle();
+  for (LastStore* store : {&table_.last, &table_.last_direct})
+    if (store->settle_at() <= core_.now()) store->settle();
   if (!state_) return;
   for (const Id& id : state_->fetch_timers.take_due(core_.now())) ask_children(id);
   for (const Id& id : state_->timers.take_due(core_.now())) {
@@ -110,8 +153,9 @@ void LastMessages::tick() {
 }
 
 MonoTime LastMessages::next_deadline() const {
-  if (!state_) return table_.last.settle_at();
-  return std::min({table_.last.settle_at(), state_->timers.next(), state_->fetch_timers.next()});
+  const MonoTime settle_at = std::min(table_.last.settle_at(), table_.last_direct.settle_at());
+  if (!state_) return settle_at;
+  return std::min({settle_at, state_->timers.next(), state_->fetch_timers.next()});
 }
 
 // With what there is now.
@@ -123,8 +167,7 @@ void LastMessages::finish(const Id& id, errc reason) {
   // A later one than what is here cannot be had: then what is here is the last.
   if (!table_.last.find(id)) table_.last.disbelieve(id);
   for (const PeerRef asker : search.mapped().askers) give(asker, id);
-  std::optional<wire::Multicast> message;
-  if (const auto kept = table_.last.find(id)) message = multicast_of(*kept);
+  const std::optional<wire::Multicast> message = latest(id);
   boost::system::error_code error;
   if (reason != errc{} && !message) error = reason;
   for (LastCompletion& done : search.mapped().users) {
@@ -171,7 +214,7 @@ void LastMessages::ask_children(const Id& id) {
 void LastMessages::give(PeerRef to, const Id& id) {
   wire::LastReply reply;
   reply.group = id;
-  if (auto kept = table_.last.find(id)) {
+  if (auto kept = table_.last.find(id, core_.now())) {
     ++core_.counters.last_given;
     reply = std::move(*kept);
   }
@@ -203,7 +246,7 @@ void LastMessages::on_reply(PeerRef from, const wire::LastReply& reply, const Ro
     ++core_.counters.strays_dropped;
     // The parent has only a message from before the group got its present mode.
     if (from_parent && !reply.hint) finish(reply.group);
-  } else if (reply.found && reply.stamp != stamp_of(multicast_of(reply))) {
+  } else if (reply.found && !has_own_stamp(reply)) {
     ++core_.counters.malformed;
   } else if (reply.body.size() > core_.config.body_max) {
     ++core_.counters.limits_met;
@@ -219,7 +262,7 @@ void LastMessages::on_reply_from_above(const Group& group, const wire::LastReply
     if (table_.last.heard_of(reply.group, reply.stamp)) spread(group, reply.group, reply.stamp);
     return;
   }
-  if (reply.found && table_.last.wants(reply)) table_.passed(multicast_of(reply));
+  if (reply.found && table_.last.wants(reply)) table_.keep_last(table_.last, reply);
   finish(reply.group);
 }
 
@@ -232,7 +275,7 @@ void LastMessages::on_reply_from_below(const Group& group, const wire::LastReply
     return;
   }
   if (!possible(group, record, reply.stamp)) return refuse();
-  table_.passed(multicast_of(reply));
+  table_.keep_last(table_.last, reply);
   spread(group, reply.group, reply.stamp);
   finish(reply.group);
 }

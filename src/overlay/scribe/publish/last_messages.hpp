@@ -48,6 +48,11 @@ class LastMessages {
   void on_reply(PeerRef from, const wire::LastReply& reply, const RootRecord* record);
 
   void shut_down();
+  // At the root, whose epoch is given: a message of a direct path may be the group's last one.
+  void deposit(const Group& group, std::uint64_t epoch, wire::LastReply message);
+  // A direct path has had a later message, which its publisher could not keep.
+  void doubt(const Group& group, const Id& id, std::uint64_t epoch);
+
   void tick();
   MonoTime next_deadline() const;
 
@@ -70,6 +75,7 @@ class LastMessages {
   };
 
   State& state();
+  std::optional<wire::Multicast> latest(const Id& id) const;
   bool sure(const Id& id) const;
   void claimed(const Group& group, const Id& id, const wire::Position& stamp,
                const RootRecord* record);

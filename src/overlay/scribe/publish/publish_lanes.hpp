@@ -37,10 +37,10 @@ class PublishLanes {
     std::uint64_t progress_from = 0;
     LinkTransit transit;
     bool may_be_storable = false;  // The lane has taken a publish that is in no log.
-    // These two record how the latest check of the host and of the loan has ended.
+    // These two record how the latest check of the host and of the path has ended.
     bool waits_for_host = false;
-    bool waits_for_loan = false;
-    std::uint8_t loan_reviews = 0;  // It counts the timer's visits during waits for a loan.
+    bool waits_for_path = false;
+    std::uint8_t path_reviews = 0;  // It counts the timer's visits during waits for a direct path.
     bool waits_for_room = false;    // The lane is in `without_room_`.
     bool group_is_missing = false;  // No parked publish has found the group since one was parked.
     std::uint32_t parked = 0;       // The number of publishes in the stage `parked`.

@@ -47,11 +47,11 @@ bool is_in_doubt(errc error) {
 }  // namespace
 
 Publisher::Publisher(Environment& core, const GroupTable& table, LazyRecovery& recovery,
-                     Loans::Owner& loans, LocalRoot local_root)
+                     DirectPaths::Owner& direct, LocalRoot local_root)
     : core_(core),
       table_(table),
       recovery_(recovery),
-      loans_(loans),
+      paths_(direct),
       local_root_(std::move(local_root)),
       pending_(core.config.pending_publishes_max, core.config.pending_bytes_max),
       roots_known_(core.config.root_cache_max) {}
@@ -69,10 +69,12 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   }
 
   core_.counters.publishes += terms.count;
-  if (loan::Borrower::Loan* loan = ready_loan(name, ack, body.size(), terms)) {
+  // A publish must not overtake those in its group's lane.
+  DirectOutlet::Path* path = outlet().ready_path(name, ack, body.size(), terms);
+  if (path && !lanes_.contains(path->group)) {
     const wire::MessageId id = core_.next_message_id(terms.count);
-    send_to_members(*loan, {std::move(body), id.sequence, terms.count, 0,
-                            loan::flags_of(terms, ack), std::move(done), terms.on_wait});
+    outlet().send(*path, {std::move(body), id.sequence, terms.count, 0,
+                          direct::flags_of(terms, ack), std::move(done), terms.on_wait});
     return id;
   }
   const Id group = id_of(name);
@@ -156,6 +158,26 @@ std::uint32_t Publisher::time_left(const PendingPublish& pending) const {
 const wire::Publish* Publisher::oldest_pending(const Id& group) {
   const std::vector<std::uint64_t> waiting = pending_.after(group, 0);
   return waiting.empty() ? nullptr : &pending_.find(waiting.front())->message;
+}
+
+std::uint64_t Publisher::answered_index(const Id& group, wire::Chain end) {
+  for (auto waiting = pending_.after(group, 0); !waiting.empty(); waiting.pop_back()) {
+    const wire::Publish& message = pending_.find(waiting.back())->message;
+    if (message.chain.stream != end.stream || message.chain.index != end.index) break;
+    end.index -= message.count;
+  }
+  return end.index;
+}
+
+std::uint64_t Publisher::last_in_flight(const Id& group) const {
+  return pending_.last_before(group, UINT64_MAX);
+}
+
+std::size_t Publisher::backlog(const Id& group) const {
+  const Lane* lane = find_mapped(lanes_, group);
+  if (!lane) return 0;
+  return lane->bytes_in_flight +
+         (lane->queued.empty() ? 0 : lane->queued.front().message.body.size());
 }
 
 // --- Answers ---

@@ -18,7 +18,8 @@
 // A publish to a durable group is stored first. If the gateway has kept its body, the first
 // transmission goes through that gateway, without the body (state/kept_bodies.hpp).
 //
-// While this node holds a loan, publishes leave their queue for the members (../loan/README.md).
+// While this node has a direct path, publishes leave their queue for the members
+// (../direct/README.md).
 //
 // The state lives in the parts at the end of the class, none of which sends anything. The
 // Publisher moves publishes between them, through the stages in pending_publish.hpp. If this node
@@ -34,7 +35,7 @@
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/common/operations.hpp"
-#include "overlay/scribe/loan/loans.hpp"
+#include "overlay/scribe/publish/direct_outlet.hpp"
 #include "overlay/scribe/publish/outage_memory.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
 #include "overlay/scribe/publish/publish_lanes.hpp"
@@ -48,20 +49,20 @@ namespace canopy::scribe {
 
 class LazyRecovery;
 
-class Publisher final : public loan::TreePublishes {
+class Publisher final : public direct::TreePublishes {
  public:
   // Takes a publish for a group whose root is this node.
   using LocalRoot = std::function<void(const wire::Publish&)>;
 
-  Publisher(Environment& core, const GroupTable& table, LazyRecovery& recovery, Loans::Owner& loans,
-            LocalRoot local_root);
+  Publisher(Environment& core, const GroupTable& table, LazyRecovery& recovery,
+            DirectPaths::Owner& direct, LocalRoot local_root);
 
   // Returns the id of the last message. If the publish is refused, the id is zero, and `done` gets
   // the reason.
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                           PublishCompletion done, const PublishTerms& terms);
   // See Scribe::prefetch_publishes().
-  void prefetch(std::span<const std::string_view, 4> names);
+  void prefetch(std::span<const std::string_view, 4> names) { outlet().prefetch(names); }
   void break_chain(std::uint64_t chain) { chains_.break_at(chain); }
   bool is_broken(std::uint64_t chain) const { return chains_.is_broken(chain); }
   // OutageMemory describes these two.
@@ -74,7 +75,7 @@ class Publisher final : public loan::TreePublishes {
 
   // Sends the queued publishes that acknowledgements have made room for.
   void send_queued();
-  // Ends the group's wait for Events::ready_to_publish(), or for its loan.
+  // Ends the group's wait for PublishTerms::may_leave, or for its direct path.
   void resume(const Id& group) override;
   // Called before a departure. From then on, publishes leave without asking the host.
   void stop_waiting_for_host();
@@ -82,6 +83,8 @@ class Publisher final : public loan::TreePublishes {
   std::size_t backlog(const Id& group) const override;
   // Returns the oldest sent publish that lacks the root's first answer, or null.
   const wire::Publish* oldest_pending(const Id& group);
+  // See recovery::Host::answered_index().
+  std::uint64_t answered_index(const Id& group, wire::Chain end);
   // Returns the position of the batch's last message in an order or a log, if it is known.
   wire::Position position_of(const Id& group, const recovery::KeptBatch& batch) const;
 
@@ -108,6 +111,8 @@ class Publisher final : public loan::TreePublishes {
 
  private:
   using Lane = PublishLanes::Lane;
+
+  DirectOutlet outlet() const { return {core_, table_, recovery_, paths_}; }
 
   // In publisher.cpp: accepting publishes, answers, retries and outcomes.
   const Id& id_of(const wire::GroupName& name);
@@ -138,21 +143,15 @@ class Publisher final : public loan::TreePublishes {
 
   // In publisher_queue.cpp: when a publish leaves its queue.
   void send_queued(const Id& group);
+  DirectOutlet::Way send_on_path(const Id& group, Lane& lane);
   void expire_front(Lane& lane);
   void review_queues();
-  bool host_is_ready(const Id& group, Lane& lane);
+  bool host_is_ready(Lane& lane);
   std::size_t batch_window(const Id& group);
   bool has_room(const Id& group, Lane& lane, std::size_t window);
   bool could_overtake(const PendingPublish& next, PeerRef root);
   bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
   void launch(Lane& lane, PendingPublish&& publish);
-
-  // In publisher_loans.cpp:
-  void ask_for_loan(const PendingPublish& publish, const CachedRoot* cached);
-  loan::Borrower::Loan* ready_loan(const wire::GroupName& name, wire::AckMode ack,
-                                   std::size_t bytes, const PublishTerms& terms);
-  loan::Borrower::Way send_on_loan(const Id& group, Lane& lane);
-  void send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& message);
 
   // In publisher_logs.cpp:
   void store(PendingPublish publish);
@@ -186,7 +185,7 @@ class Publisher final : public loan::TreePublishes {
   Environment& core_;
   const GroupTable& table_;
   LazyRecovery& recovery_;
-  Loans::Owner& loans_;
+  DirectPaths::Owner& paths_;
   LocalRoot local_root_;
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;  // The cache of id_of().
   MonoTime review_queues_at_ = never;

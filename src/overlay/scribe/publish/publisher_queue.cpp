@@ -20,10 +20,10 @@ constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
 // A distant root gets a window that sustains this rate (1 Gbit/s).
 constexpr std::size_t bytes_per_microsecond = 125;
 constexpr int queue_reviews_per_retry_interval = 10;
-// The callers of publishes that wait for a loan hear of that once in this many reviews.
-constexpr int queue_reviews_per_loan_notice = 4;
+// The callers of publishes that wait for a direct path hear of that once in this many reviews.
+constexpr int queue_reviews_per_path_notice = 4;
 
-// A message that leaves before pattern subscribers have joined its group may not reach them, so
+// A message that leaves before its route has drained may overtake others, and be dropped, so
 // its success is reported as errc::shutting_down.
 void put_in_doubt(PendingPublish& publish) {
   if (!publish.done || publish.message.ack == wire::AckMode::none) return;
@@ -59,11 +59,11 @@ void Publisher::send_queued(const Id& group) {
       expire_front(lane);
       continue;
     }
-    const loan::Borrower::Way way = send_on_loan(group, lane);
-    if (way == loan::Borrower::Way::direct) continue;
-    if (way == loan::Borrower::Way::wait) break;
+    const DirectOutlet::Way way = send_on_path(group, lane);
+    if (way == DirectOutlet::Way::direct) continue;
+    if (way == DirectOutlet::Way::wait) break;
     if (!has_room(group, lane, window)) break;
-    if (!host_is_ready(group, lane)) break;
+    if (!host_is_ready(lane)) break;
     launch(lane, window != 0 ? lanes_.take_batch(lane) : lanes_.take_message(lane));
   }
   if (lane.queued.empty()) {
@@ -72,6 +72,19 @@ void Publisher::send_queued(const Id& group) {
     const Duration pause = core_.config.request_retry_interval / queue_reviews_per_retry_interval;
     review_queues_at_ = core_.start_timer(core_.now() + pause);
   }
+}
+
+// Returns the way of the lane's oldest publish. If that is `direct`, the publish has been sent.
+DirectOutlet::Way Publisher::send_on_path(const Id& group, Lane& lane) {
+  using Way = DirectOutlet::Way;
+  if (outlet().is_eager() && !core_.departing)
+    outlet().ask_for_path(lane.queued.front(), roots_known_.use(group));
+  const Way way = outlet().way_of(lane.queued.front());
+  lane.waits_for_path = way == Way::wait;
+  if (way != Way::direct) return way;
+  if (!host_is_ready(lane)) return Way::wait;
+  outlet().send(lanes_.take_batch(lane));
+  return way;
 }
 
 // The lane's oldest publish has reached its deadline in the queue.
@@ -94,14 +107,14 @@ void Publisher::review_queues() {
   review_queues_at_ = never;
   for (auto& [group, lane] : lanes_) {
     if (lane.queued.empty()) continue;
-    // With nothing in flight, the lane waits for the host, a loan or room in the table. The root is
-    // not at fault, so that time does not count towards the timeouts.
+    // With nothing in flight, the lane waits for the host, a direct path or room in the table. The
+    // root is not at fault, so that time does not count towards the timeouts.
     if (lane.batches_in_flight == 0 && !core_.clock.is_stale(core_.now())) {
       lane.progress_at = core_.now();
       if (lane.waits_for_room && lane.queued.front().on_wait) lane.queued.front().on_wait();
-      if (lane.waits_for_loan) {
-        ++lane.loan_reviews;
-        if (lane.loan_reviews % queue_reviews_per_loan_notice == 0) on_held({group});
+      if (lane.waits_for_path) {
+        ++lane.path_reviews;
+        if (lane.path_reviews % queue_reviews_per_path_notice == 0) on_held({group});
       }
     }
     lanes_.request_review(group);
@@ -111,22 +124,16 @@ void Publisher::review_queues() {
 // --- Waiting for the host ---
 
 // Asks whether the lane's oldest publish may leave, and records the answer in the lane.
-bool Publisher::host_is_ready(const Id& group, Lane& lane) {
+bool Publisher::host_is_ready(Lane& lane) {
   const PendingPublish& next = lane.queued.front();
-  bool ready = true;
-  if (asks_host_) {
-    if (next.may_leave) ready = next.may_leave();
-    if (ready && !next.message.in_filters)
-      ready = core_.events.ready_to_publish(group, next.message.name);
-  }
-  lane.waits_for_host = !ready;
-  return ready;
+  lane.waits_for_host = asks_host_ && next.may_leave && !next.may_leave();
+  return !lane.waits_for_host;
 }
 
 void Publisher::resume(const Id& group) {
   Lane* lane = find_mapped(lanes_, group);
   if (!lane) return;
-  // A loan calls this repeatedly, which must not postpone the retry that it is waiting for.
+  // A direct path calls this repeatedly, which must not postpone the retry that it is waiting for.
   if (lane->batches_in_flight == 0) lane->progress_at = core_.now();
   lanes_.request_review(group);
 }
@@ -220,7 +227,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   const PeerRef root = cached ? cached->root : PeerRef{};
   const PeerRef via = log_gateway_of(publish);
   publish.via = via;
-  ask_for_loan(publish, cached);
+  outlet().ask_for_path(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
   name_position(message);
   if (is_request(publish)) message.reply_within_ms = scribe::time_left(publish.replies_until, now);

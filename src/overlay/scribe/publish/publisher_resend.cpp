@@ -13,12 +13,10 @@ Resends& Publisher::ensure_resends() {
   return *resends_;
 }
 
-// Copies the message into the send history, which sets its `chain`. A stored message is kept only
-// for pattern subscribers, because the others read the log.
+// Copies the message into the send history, which sets its `chain`. Members repair a stored
+// message from the log instead.
 void Publisher::keep(wire::Publish& message) {
-  if (message.stored && (message.in_filters || !core_.events.has_patterns(message.name))) return;
-  recovery_->source().keep(message);
-  if (message.stored && message.chain) ensure_resends().note_stored(message);
+  if (!message.stored) recovery_->source().keep(message);
 }
 
 wire::Position Publisher::position_of(const Id& group, const recovery::KeptBatch& batch) const {

@@ -45,9 +45,7 @@ const recovery::SendHistory::Stream& Resends::history_of(const Id& group) const 
 }
 
 wire::Position Resends::position_of(const Id& group, const recovery::KeptBatch& batch) const {
-  const bool is_stored = (batch.flags & recovery::KeptBatch::stored) != 0;
-  const AckedPositions& known = is_stored ? stored_ : acked_;
-  return known.position_of(group, {batch.index - batch.count, batch.index});
+  return acked_.position_of(group, {batch.index - batch.count, batch.index});
 }
 
 std::uint64_t Resends::kept_beyond(const Id& group, const wire::Position& end) const {

@@ -18,14 +18,13 @@ class Resends {
  public:
   using Range = recovery::SendHistory::Range;
 
-  explicit Resends(const recovery::SendHistory& history) : acked_(history), stored_(history) {}
+  explicit Resends(const recovery::SendHistory& history) : acked_(history) {}
 
   // --- Positions. The message must have been kept in the history. ---
 
   void note_acked(const wire::Publish& message, const wire::Position& last) {
     acked_.note(message, last);
   }
-  void note_stored(const wire::Publish& message) { stored_.note(message, message.stored); }
   void note_merge(const Id& group, const wire::Position& first) { acked_.note_merge(group, first); }
   // Returns null if no root has given a position to a message of the group's current stream.
   const AckedPositions::Log* find_acked(const Id& group) const { return acked_.find(group); }
@@ -54,8 +53,7 @@ class Resends {
  private:
   const recovery::SendHistory::Stream& history_of(const Id& group) const;
 
-  AckedPositions acked_;   // Roots have assigned these positions.
-  AckedPositions stored_;  // Logs have assigned these, so their messages are never resent.
+  AckedPositions acked_;
   // The completion of each resent publish holds a reference.
   std::shared_ptr<void> unfinished_ = std::make_shared<char>();
 };

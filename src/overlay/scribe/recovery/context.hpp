@@ -14,7 +14,9 @@ class Host {
   virtual void loop_back(const wire::RecoveryData& data) = 0;
   // Returns the group's oldest publish that still waits for its root, or null if there is none.
   virtual const wire::Publish* oldest_pending(const Id& group) = 0;
-  // The result of Ledgers::sources() may have changed.
+  // Returns `end` without the publishes at the stream's end that no root has answered yet.
+  virtual std::uint64_t answered_index(const Id& group, wire::Chain end) = 0;
+  // The result of Ledgers::summary() may have changed.
   virtual void sources_changed(const Id& group) = 0;
   // Returns the position that a root or a log has given the batch, or none if that is not known.
   virtual wire::Position position_of(const Id& group, const KeptBatch& batch) const = 0;

@@ -46,29 +46,30 @@ Inbox::Stream* Inbox::enter(const StreamId& id, MonoTime now, Output& output) {
 Inbox::Verdict Inbox::judge(const Stream& stream, const wire::Multicast& message) {
   const std::uint64_t index = message.chain.index;
   if (index > stream.index) {
-    const bool follows = stream.loose || predecessor_of(message) <= stream.index;
+    const bool follows = predecessor_of(message) <= stream.index;
     return follows || planted_bug == PlantedBug::hole_ignored ? Verdict::next : Verdict::early;
   }
   if (index <= stream.lost_up_to) return Verdict::lost;
-  // The tree brings each message only once, so one from before the start is new unless it was
-  // fetched.
-  return index <= stream.start && !stream.was_fetched(message.id) ? Verdict::late : Verdict::repeat;
+  return index <= stream.start ? Verdict::late : Verdict::repeat;
 }
 
-void Inbox::start_after(Stream& stream, std::uint64_t index) {
-  stream.started = true;
-  stream.loose = false;
-  if (index > stream.index) stream.start = stream.index = index;
+void Inbox::pass_over(Stream& stream, std::uint64_t index, MonoTime now, Output& output) {
+  if (index <= stream.index) return;
+  if (stream.hole) {
+    advance(stream, index, Skipped::not_owed, now, output);
+  } else {
+    stream.index = index;
+    stream.start = index;
+  }
+  release(stream, now, output);
 }
 
 void Inbox::accept(Stream& stream, wire::Multicast& message) {
-  start_after(stream, predecessor_of(message));
+  stream.started = true;
   const std::uint64_t fresh = message.chain.index - stream.index;
   stream.index = message.chain.index;
   if (fresh >= message.count) return;
   const auto rest = static_cast<std::uint32_t>(fresh);
-  // The repeats were fetched or reported before, and have now come through the tree after all.
-  unaccount(message.count - rest);
   message = wire::slice(message, message.count - rest, rest);
 }
 
@@ -94,19 +95,20 @@ void Inbox::hold(Stream& stream, wire::Multicast&& message, MonoTime now) {
 }
 
 // Moves the stream on to `index`, and delivers the held batches on the way and those that then
-// follow. With `is_loss`, a started stream reports the messages that it skips. The stream must have
-// a hole, which stays open until release().
-void Inbox::advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now,
+// follow. The stream must have a hole, which stays open until release().
+void Inbox::advance(Stream& stream, std::uint64_t index, Skipped skipped, MonoTime now,
                     Output& output) {
   const auto skip_to = [&](std::uint64_t last) {
     if (last <= stream.index) return;
     const std::uint64_t count = last - stream.index;
     stream.index = last;
-    if (!stream.started) stream.start = last;
-    if (!stream.started || !is_loss) return;
+    if (skipped == Skipped::not_owed) {
+      if (!stream.started) stream.start = last;
+      return;
+    }
     stream.lost_up_to = last;
-    accounted += count;
-    output.lose(count);
+    output.lose(stream.started ? count : 0);
+    stream.started = true;
   };
   auto& held = stream.hole->held;
   while (!held.empty() && stream.missing_until() <= std::max(index, stream.index)) {
@@ -115,10 +117,7 @@ void Inbox::advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime 
     held_bytes_ -= held_cost(message);
     node_bytes_ -= held_cost(message);
     // A page has brought this batch in the meantime.
-    if (message.chain.index <= stream.index) {
-      unaccount(message.count);
-      continue;
-    }
+    if (message.chain.index <= stream.index) continue;
     accept(stream, message);
     message.asking.within_ms = left_after(message.asking.within_ms, now - since);
     output.deliver(std::move(message), true);
@@ -129,7 +128,7 @@ void Inbox::advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime 
 void Inbox::release(Stream& stream, MonoTime now, Output& output) {
   stream.heard_at = now;
   if (!stream.hole) return;
-  advance(stream, stream.index, false, now, output);
+  advance(stream, stream.index, Skipped::not_owed, now, output);
   stream.hole->progress_at = now;
   stream.hole->asked_at = never;
   if (stream.index < stream.hole->known) return;
@@ -141,49 +140,29 @@ void Inbox::fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime jo
                  MonoTime now, Output& output) {
   // A page that begins beyond the index says nothing about the first missing message.
   if (!stream.hole || page.after > stream.index || page.end <= stream.index) return;
-  if (!stream.started) {
-    // Some of the dropped messages may be owed, but the page does not say how many.
-    if (page.dropped > stream.index && time_of(page.dropped_age_ms, made_at) >= joined_at)
-      gap_at = now;
-    // This makes the root's numbers, and not the ledger alone, settle a doubt that has a count.
-    calm_at = MonoTime::min();
-  }
   // The page may answer a member that misses more. Later messages are still on their way here.
   const std::uint64_t known = stream.hole->known;
-  advance(stream, std::min(page.dropped, known), true, now, output);
+  const bool owes_dropped = stream.started || time_of(page.dropped_age_ms, made_at) >= joined_at;
+  advance(stream, std::min(page.dropped, known), owes_dropped ? Skipped::lost : Skipped::not_owed,
+          now, output);
   for (const KeptBatch& batch : page.batches) {
     if (batch.index - batch.count >= known) break;
     // Indexes between the batches of a page belong to failed publishes, which are no loss.
-    advance(stream, batch.index - batch.count, false, now, output);
+    advance(stream, batch.index - batch.count, Skipped::not_owed, now, output);
     const bool precedes_join = !stream.started && time_of(batch.age_ms, made_at) < joined_at;
     if (batch.index <= stream.index || precedes_join) continue;
     if (!output.takes(batch)) return release(stream, now, output);
     wire::Multicast message = multicast_from(stream.id, batch);
-    accounted += batch.count;
     accept(stream, message);
-    stream.first_fetched_id = std::min(stream.first_fetched_id, wire::first_id(message).sequence);
-    stream.last_fetched_id = batch.last_id;
     output.deliver(std::move(message), false);
   }
-  advance(stream, std::min(page.end, known), false, now, output);
+  advance(stream, std::min(page.end, known), Skipped::not_owed, now, output);
   release(stream, now, output);
-}
-
-void Inbox::loosen(Stream& stream, MonoTime now, Output& output) {
-  if (stream.hole) {
-    const auto& held = stream.hole->held;
-    stream.hole->known = held.empty() ? stream.index : held.rbegin()->first;
-    advance(stream, stream.hole->known, false, now, output);
-    release(stream, now, output);
-  }
-  stream.loose = true;
 }
 
 void Inbox::give_up(Stream& stream, MonoTime now, Output& output) {
   if (!stream.hole) return;
-  // It is unknown how many of the missing messages were owed, so they cannot be counted here.
-  if (!stream.started) gap_at = now;
-  advance(stream, stream.hole->known, true, now, output);
+  advance(stream, stream.hole->known, Skipped::lost, now, output);
   release(stream, now, output);
 }
 

@@ -2,9 +2,7 @@
 // batch back while an earlier one of its stream is missing.
 //
 // A stream's index never decreases. Each message that the index passes is delivered, is reported as
-// lost, or is not owed, because its publish failed or came before the join. The exceptions are a
-// loose stream and one that has not started. If those may pass over an owed message, `gap_at` is
-// set, by this class or its caller, so that the root's numbers count the loss.
+// lost, or is not owed, because its publish failed or came before the join.
 //
 // No I/O. Not thread-safe.
 #pragma once
@@ -24,6 +22,7 @@ class Inbox {
    public:
     // Takes a batch that was held back, or else one that was fetched.
     virtual void deliver(wire::Multicast&& message, bool was_held) = 0;
+    // The count is 0 if it is unknown how many of the lost messages were owed.
     virtual void lose(std::uint64_t count) = 0;
     // Whether a fetched batch may be delivered. If not, the hole stays open from there on.
     virtual bool takes(const KeptBatch& /*batch*/) const { return true; }
@@ -63,21 +62,10 @@ class Inbox {
     // Every message after `index` is owed. Until then, the next ones may be older than the join, so
     // their absence is not counted as a loss.
     bool started = false;
-    // The next batch is accepted whatever lies before it, and that ends the looseness.
-    bool loose = false;
-    // The latest index that was passed over as not owed, or because the stream was loose.
+    // The latest index that was passed over as not owed.
     std::uint64_t start = 0;
-    // A root had numbered the messages up to this index before the join, and perhaps more.
-    std::uint64_t numbered_before_join = 0;
     // The index of the latest message that was reported as lost.
     std::uint64_t lost_up_to = 0;
-    // The sequences in the ids of all fetched messages lie in this range.
-    std::uint64_t first_fetched_id = UINT64_MAX;
-    std::uint64_t last_fetched_id = 0;
-
-    bool was_fetched(const wire::MessageId& message) const noexcept {
-      return first_fetched_id <= message.sequence && message.sequence <= last_fetched_id;
-    }
     // Returns the last index of the first missing range. The stream must have a hole.
     std::uint64_t missing_until() const;
   };
@@ -103,20 +91,19 @@ class Inbox {
   bool accept_next(const wire::Multicast& message, MonoTime now) noexcept {
     if (streams_.size() != 1) return false;
     Stream& stream = streams_.front();
-    if (stream.index + message.count != message.chain.index || stream.hole || stream.loose ||
-        !stream.started || stream.id.sequence != message.chain.stream ||
-        !same_publisher(stream.id, message.id))
+    if (stream.index + message.count != message.chain.index || stream.hole || !stream.started ||
+        stream.id.sequence != message.chain.stream || !same_publisher(stream.id, message.id))
       return false;
     stream.index = message.chain.index;
     stream.heard_at = now;
     return true;
   }
   static Verdict judge(const Stream& stream, const wire::Multicast& message);
-  // Starts the stream. The member is not owed its messages up to this index.
-  static void start_after(Stream& stream, std::uint64_t index);
+  // The member is not owed the messages up to this index. The stream must not have started.
+  void pass_over(Stream& stream, std::uint64_t index, MonoTime now, Output& output);
   // Accepts a batch that is `next`, and removes any repeats from its front. The caller must deliver
   // the rest, and then call release().
-  void accept(Stream& stream, wire::Multicast& message);
+  static void accept(Stream& stream, wire::Multicast& message);
   // Delivers the held batches that are in order now, and closes the hole if nothing is missing.
   void release(Stream& stream, MonoTime now, Output& output);
   // Keeps a batch that is `early`.
@@ -130,32 +117,14 @@ class Inbox {
             Output& output);
   // Closes the hole: delivers the held batches, and reports the missing messages in their places.
   void give_up(Stream& stream, MonoTime now, Output& output);
-  // Makes the stream loose. It delivers the held batches and reports nothing, so the caller must
-  // set `gap_at`.
-  void loosen(Stream& stream, MonoTime now, Output& output);
-
-  // --- What the Receiver needs to settle a doubt (doubt.hpp) ---
-
-  // Counts the messages that were fetched or reported as lost, and have not come through the tree.
-  // The root's numbers show them as missing too, so they must be subtracted from that count.
-  std::uint64_t accounted = 0;
-  void unaccount(std::uint64_t count) noexcept { accounted -= std::min(accounted, count); }
-  // Messages up to this time may be missing although no stream shows a hole.
-  MonoTime gap_at = MonoTime::min();
-  // When the streams were last loosened, or a message came without a chain.
-  MonoTime loose_at = MonoTime::min();
-  // When a message last came while none seemed to be missing.
-  MonoTime calm_at = MonoTime::min();
-  // When the member was last told that a gap may have cost it an unknown number of messages.
+  // When a congested link last dropped messages for this member.
+  MonoTime congested_at = MonoTime::min();
+  // When the member was last told that it may have lost messages which no stream shows.
   MonoTime warned_at = MonoTime::min();
 
-  // --- For subscribers that resume by their position ---
-
-  std::uint64_t start_survey = 0;  // The number of the survey that has asked where streams start.
-  std::uint64_t resumed_at = 0;    // The root's latest number when a subscriber first resumed.
-
  private:
-  void advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now, Output& output);
+  enum class Skipped : std::uint8_t { lost, not_owed };
+  void advance(Stream& stream, std::uint64_t index, Skipped skipped, MonoTime now, Output& output);
 
   std::size_t holes_ = 0;                              // The number of streams with a hole.
   boost::container::small_vector<Stream, 1> streams_;  // They are sorted by id.

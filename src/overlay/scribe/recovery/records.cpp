@@ -35,12 +35,8 @@ wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch) {
                           .in_filters = (batch.flags & KeptBatch::in_filters) != 0,
                           .in_routes = (batch.flags & KeptBatch::in_routes) != 0,
                           .chain = {stream.sequence, batch.index}};
-  if ((batch.flags & KeptBatch::stored) != 0) {
-    message.stored = batch.position;
-  } else {
-    message.epoch = batch.position.epoch;
-    message.sequence = batch.position.sequence;
-  }
+  message.epoch = batch.position.epoch;
+  message.sequence = batch.position.sequence;
   return message;
 }
 

@@ -1,5 +1,5 @@
 // The records that the parts of recovery exchange. One of them, encoded by base/codec/archive.hpp,
-// is the body of each wire::RecoveryData. Fields and alternatives may only be appended.
+// is the body of each wire::RecoveryData.
 //
 // Peers share no clock, so times travel as ages. An age leaves out the time in transit, and an
 // event therefore seems later to the receiver than it was.
@@ -39,8 +39,6 @@ struct Mark {
   StreamId stream = {};
   std::uint64_t index = 0;
   std::uint32_t age_ms = 0;
-  // The root or its loan has numbered that message. Otherwise it may still wait at its publisher.
-  bool is_numbered = false;
 };
 
 // A batch as its publisher keeps it.
@@ -49,7 +47,6 @@ struct KeptBatch {
   static constexpr std::uint16_t in_filters = 1;
   static constexpr std::uint16_t in_routes = 2;
   static constexpr std::uint16_t unconfirmed = 4;  // No root was asked to acknowledge the batch.
-  static constexpr std::uint16_t stored = 8;       // A log has stored it.
 
   std::uint64_t index = 0;
   std::uint64_t last_id = 0;  // The sequence in the id of its last message.
@@ -110,12 +107,15 @@ struct Publishers {
   std::optional<std::uint32_t> gap_age_ms = {};
   // No witness is awaited any more. In a LedgerCopy, the sender will number no further messages.
   bool is_final = false;
-  // For how long this root and those that have handed over to it have kept the list.
-  std::optional<std::uint32_t> known_ms = {};
+  // For how long this root and those before it have listed the streams.
+  std::uint32_t listed_ms = 0;
+  // Messages of this age or older may have gone only to routes or patterns. That concerns only the
+  // subscribers that resume, because publishers report it to members themselves.
+  std::optional<std::uint32_t> bypassed_age_ms = {};
 };
 
 // Asks for the root's ledger. Each sender numbers its own surveys from 1. RecoveryData::peers has
-// the former roots of the members below the sender, which become witnesses.
+// the publishers that members below the sender have lost touch with, which become witnesses.
 struct Survey {
   std::uint64_t number = 0;
 };
@@ -130,8 +130,6 @@ struct LedgerRequest {};
 // RecoveryData::peers has the witnesses that the sender itself still awaits.
 struct LedgerCopy {
   Publishers publishers = {};
-  // As in Ledgers::Ledger.
-  std::vector<std::uint64_t> covered_roots = {};
 };
 
 // --- Between a publisher and a root ---

@@ -33,14 +33,14 @@ void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
     source_.on_reminded(from, data.group);
     context_.host.resend_beyond(data.group, reminder->recovered);
   } else if (std::holds_alternative<recovery::LedgerRequest>(record)) {
-    ledgers_.send_copy(from, data.group, false);
+    ledgers_.send_copy(from, data.group);
   } else if (const auto* copy = std::get_if<recovery::LedgerCopy>(&record)) {
     ledgers_.on_copy(from, data, *copy);
     if (is_root) surveys_.ledger_changed(*group, data.group);
   } else if (is_question(record) && from != context_.core.self &&
              (group == nullptr || !group->children.contains(from))) {
-    // The asker takes this node for its parent. During a loan it gets its messages from the
-    // borrower, and would otherwise take seconds to notice that it has been dropped.
+    // The asker takes this node for its parent. If its messages come on direct paths, it would
+    // otherwise take seconds to notice that it has been dropped.
     context_.core.send(from, wire::Orphaned{data.group});
   } else if (group != nullptr && !data.origin) {
     on_tree_record(*group, from, data, record);
@@ -75,12 +75,8 @@ void Recovery::on_publisher_record(Group& group, const wire::RecoveryData& data,
   if (reminder == nullptr || reminder->mark.stream.publisher != publisher ||
       group.standing() != Standing::root)
     return;
-  if (group.has_ledger() && context_.may_publish(group, data)) {
-    // The failed root may not have passed the stream's last messages on. No later message would
-    // reveal that, so the whole tree is told.
-    const bool is_news = ledgers_.note(data.group, reminder->mark, false);
-    if (is_news) surveys_.on_reply(group, data.group, {0, {{reminder->mark}}});
-  }
+  if (group.has_ledger() && context_.may_publish(group, data))
+    spread(group, data.group, reminder->mark);
   context_.send(data.origin, {data.group, recovery::encode(recovery::Reminder{
                                               {}, true, context_.host.recovered(data.group)})});
 }

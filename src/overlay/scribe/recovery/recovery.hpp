@@ -22,6 +22,12 @@ class Recovery {
   // `from` is empty if the record was routed, and is this node if it has sent the record to itself.
   void on(PeerRef from, const wire::RecoveryData& data);
 
+  // At the root: a stream has got further than the tree has seen. No later message may reveal that,
+  // so the whole tree is told.
+  void spread(Group& group, const Id& id, const recovery::Mark& mark) {
+    const bool is_news = ledgers_.note(id, mark);
+    if (is_news) surveys_.on_reply(group, id, {0, {{mark}}});
+  }
   void for_each(const auto& visit) { visit(source_, ledgers_, receiver_, fetches_, surveys_); }
 
  private:

@@ -44,18 +44,16 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
   // One that begins after the subscriber has left may be that of another founding of the group.
   const MonoTime known_by = std::min(needed_from + config_.heartbeat_interval, absence.current_at);
   // A cursor from the future has no usable times.
-  if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
-  if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
+  if (absence.current_at > now + config_.heartbeat_interval) return false;
+  for (const auto& age_ms : {publishers.gap_age_ms, publishers.bypassed_age_ms})
+    if (age_ms && time_of(*age_ms, now) > needed_from) return false;
   // The ledger must have begun before the absence, and must not have forgotten any of it.
-  if (terms_.has_existed && time_of(*publishers.known_ms, now) > known_by) return false;
+  if (time_of(publishers.listed_ms, now) > known_by) return false;
   return needed_from >= now - ledger_lifetime(config_);
 }
 
 bool Resumption::is_lost(const Replay::Part& part) const {
-  // A publisher that has not asked for an acknowledgement does not know the message's position.
-  const bool lacks_position = terms_.order == Order::of_group && part.message.epoch == 0;
-  return part.kind == Replay::Part::Kind::lost || part.sent_at <= terms_.sealed_at ||
-         (lacks_position && !part.message.in_filters);
+  return part.kind == Replay::Part::Kind::lost || part.sent_at <= terms_.sealed_at;
 }
 
 // A part without a position comes first in an ordered group, because it may hide an earlier one.
@@ -79,9 +77,7 @@ const Resumption::PartEntry* Resumption::next_part(const Replay::Stream& stream,
   for (auto next = stream.parts.upper_bound(place.index); place.index < stream.end; ++next) {
     if (next == stream.parts.end() || next->second.after > place.index) break;
     const Replay::Part& part = next->second;
-    const bool is_void =
-        part.kind == Replay::Part::Kind::failed ||
-        (is_lost(part) && std::min(part.sent_at, stream.end_sent_at) < terms_.complete_until);
+    const bool is_void = part.kind == Replay::Part::Kind::failed;
     if (!is_void && (place.started || part.sent_at >= subscribed_at)) return &*next;
     place.index = next->first;
   }

@@ -19,7 +19,6 @@ struct Absence {
   wire::Cursor cursor;
   MonoTime subscribed_at;  // The subscriber is owed nothing from before this time.
   MonoTime current_at;     // When it last lacked nothing, as far as its peer knew.
-  MonoTime resumed_at;     // When it joined at this node.
 };
 
 class Resumption {
@@ -31,7 +30,6 @@ class Resumption {
   // How the streams are merged.
   enum class Order : std::uint8_t {
     of_publishers,   // Only each publisher's order counts.
-    of_group,        // The group is ordered, and a message without a position counts as lost.
     since_creation,  // The group has become ordered, so a message without a position comes first.
   };
 
@@ -41,12 +39,7 @@ class Resumption {
     std::uint64_t survey = 0;
     // Messages up to then were published under another access list, or to a deleted group.
     MonoTime sealed_at = MonoTime::min();
-    // The group is known to have existed when the subscriber left. Otherwise it may have been
-    // founded during the absence, and its ledger need not reach back further.
-    bool has_existed = true;
     Order order = Order::of_publishers;
-    // Messages from before then that the cursor lacks have come another way, so they are no loss.
-    MonoTime complete_until = MonoTime::min();
   };
 
   // The subscriber's next messages, or a loss of `count` of them. A count of 0 is unknown.

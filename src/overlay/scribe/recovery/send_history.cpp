@@ -12,6 +12,8 @@ constexpr std::size_t block_bytes_max = std::size_t{64} << 10;
 // The cost of a block's list node and allocations.
 constexpr std::size_t block_overhead = 112;
 constexpr std::size_t failed_ranges_max = 1024;
+// Members find their losses by the streams, so those have this much room even without a budget.
+constexpr std::size_t streams_bytes_min = std::size_t{16} << 20;
 
 // This header precedes each body in a block.
 struct BatchHeader {
@@ -34,10 +36,8 @@ wire::Chain SendHistory::add(const Id& group, std::uint64_t last_id, std::uint32
                              std::uint16_t flags, std::string_view body, MonoTime now) {
   Stream* stream = find(group);
   if (stream == nullptr) {
-    if ((streams_.size() + 1) * stream_cost > config_.retention_bytes_max / 2) {
-      dropped_sent_at_ = now;
-      return {};
-    }
+    const std::size_t room = std::max(config_.retention_bytes_max / 2, streams_bytes_min);
+    if ((streams_.size() + 1) * stream_cost > room) end_any_stream();
     stream = &streams_[group];
     stream->number = last_id - count + 1;
   }
@@ -67,6 +67,14 @@ wire::Chain SendHistory::add(const Id& group, std::uint64_t last_id, std::uint32
   return chain;
 }
 
+// The group's next message begins a new stream.
+void SendHistory::end_any_stream() {
+  const auto ended = streams_.begin();
+  while (ended->second.bytes != 0) drop_oldest(ended->second);
+  if (largest_ == &ended->second) largest_ = nullptr;
+  streams_.erase(ended);
+}
+
 void SendHistory::prefetch_end(const Id& group) const {
   constexpr std::uint32_t small_batch_bytes = 192;
   const Stream* stream = find_mapped(streams_, group);
@@ -94,7 +102,8 @@ void SendHistory::start_block(Stream& stream, std::size_t size) {
 
 void SendHistory::make_room(Stream& grown) {
   if (largest_ == nullptr || grown.bytes > largest_->bytes) largest_ = &grown;
-  while (bytes() > config_.retention_bytes_max) drop_oldest(choose_victim(grown));
+  while (bytes() > config_.retention_bytes_max && block_bytes_ != 0)
+    drop_oldest(choose_victim(grown));
 }
 
 // Returns a stream of at least average size, so that a busy stream cannot evict quiet ones. There

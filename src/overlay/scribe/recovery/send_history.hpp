@@ -48,8 +48,8 @@ class SendHistory {
 
   explicit SendHistory(const Config& config) : config_(config) {}
 
-  // Keeps the batch, and returns its place in its stream. Returns no chain if there is no room for
-  // another stream. `flags` are those of KeptBatch.
+  // Keeps the batch, and returns its place in its stream. If there is no room for another stream,
+  // an earlier one ends. `flags` are those of KeptBatch.
   wire::Chain add(const Id& group, std::uint64_t last_id, std::uint32_t count, std::uint16_t flags,
                   std::string_view body, MonoTime now);
   // Prefetches the memory that add() will write to.
@@ -75,6 +75,7 @@ class SendHistory {
   // This includes the stream's entries in the map.
   static constexpr std::size_t stream_cost = sizeof(Stream) + 144;
 
+  void end_any_stream();
   void start_block(Stream& stream, std::size_t size);
   void make_room(Stream& grown);
   Stream& choose_victim(Stream& grown);

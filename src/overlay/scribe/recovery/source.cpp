@@ -17,10 +17,10 @@ constexpr unsigned remind_after = 4;
 
 void Source::keep(wire::Publish& publish) {
   if (!is_recoverable(publish.name)) return;
-  const auto flags = static_cast<std::uint16_t>(
-      (publish.in_filters ? KeptBatch::in_filters : 0) |
-      (publish.in_routes ? KeptBatch::in_routes : 0) | (publish.stored ? KeptBatch::stored : 0) |
-      (publish.ack == wire::AckMode::none ? KeptBatch::unconfirmed : 0));
+  const auto flags =
+      static_cast<std::uint16_t>((publish.in_filters ? KeptBatch::in_filters : 0) |
+                                 (publish.in_routes ? KeptBatch::in_routes : 0) |
+                                 (publish.ack == wire::AckMode::none ? KeptBatch::unconfirmed : 0));
   publish.chain = keep(publish.group, publish.id.sequence, publish.count, flags, publish.body);
   if (publish.chain && publish.proof) history_.find(publish.group)->proof = publish.proof;
 }
@@ -41,7 +41,7 @@ void Source::sent_through(const Id& group, PeerRef root) {
 }
 
 // Returns the highest index that a page may contain. A publish that still waits for its root may
-// yet be refused, unless a log has stored it.
+// yet be refused.
 std::uint64_t Source::settled_index(const Id& group, const SendHistory::Stream& stream) const {
   const wire::Publish* pending = context_.host.oldest_pending(group);
   if (pending == nullptr || pending->stored) return stream.newest.index;
@@ -56,6 +56,12 @@ std::optional<Mark> Source::mark_of(const Id& group) {
   mark.stream.sequence = stream->number;
   if (!stream->failed.empty() && stream->failed.back().last == mark.index)
     mark.index = stream->failed.back().after;
+  return mark;
+}
+
+std::optional<Mark> Source::answered_mark_of(const Id& group) {
+  std::optional<Mark> mark = mark_of(group);
+  if (mark) mark->index = context_.host.answered_index(group, {mark->stream.sequence, mark->index});
   return mark;
 }
 

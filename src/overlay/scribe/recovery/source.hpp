@@ -28,6 +28,9 @@ class Source {
   SendHistory& history() noexcept { return history_; }
   // Returns how far this node's stream has got, without failed publishes at its end.
   std::optional<Mark> mark_of(const Id& group);
+  // The same for a witness's answer. Unanswered publishes will reach the root by themselves, and
+  // may yet be refused or ordered.
+  std::optional<Mark> answered_mark_of(const Id& group);
   // Whether members are fetching messages, or are about to.
   bool is_needed() const { return context_.now() < needed_until_; }
   // Whether a member has lately asked for a page, and is expected to ask again.

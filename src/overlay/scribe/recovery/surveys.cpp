@@ -15,7 +15,7 @@ void Surveys::on_survey(Group& group, PeerRef from, const wire::RecoveryData& da
   Open& open = open_[data.group];
   for (const PeerRef peer : data.peers) {
     // A reply that had not heard this witness could hide a loss, so the survey gets none.
-    const bool has_room = add_witness(open.former_roots, peer);
+    const bool has_room = add_witness(open.witnesses, peer);
     if (!has_room) return;
   }
   // The asker's oldest question stays, or its repeats would outrun the answers of a slow link. So
@@ -37,10 +37,10 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
   core.start_timer(timers_, id, context_.now() + survey_heartbeats * context_.heartbeat());
   open.was_passed_as_root = group.standing() == Standing::root;
   if (open.was_passed_as_root) {
-    // A root that has left has handed its ledger over.
-    for (const PeerRef peer : std::exchange(open.former_roots, {}))
-      if (!core.pastry.has_left(peer)) ledgers_.note_witness(group, id, peer);
-    if (group.is_lent()) ledgers_.note_witness(group, id, group.loan().holder);
+    for (const PeerRef peer : std::exchange(open.witnesses, {}))
+      ledgers_.note_witness(group, id, peer);
+    for (const wire::PathRef& path : group.paths())
+      ledgers_.note_witness(group, id, path.publisher);
     ledgers_.ask_witnesses(id);
     const SurveyReply reply{open.passed, ledgers_.publishers(id)};
     const Publishers& list = reply.publishers;
@@ -49,23 +49,29 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
     if (list.is_final || list.gap_age_ms || !list.marks.empty()) on_reply(group, id, reply);
   } else if (group.parent()) {
     context_.send(group.parent(),
-                  {.group = id, .body = encode(Survey{open.passed}), .peers = open.former_roots});
+                  {.group = id, .body = encode(Survey{open.passed}), .peers = open.witnesses});
   }
 }
 
 void Surveys::ledger_changed(Group& group, const Id& id) {
   const Open* open = find_mapped(open_, id);
   if (open == nullptr || group.standing() != Standing::root) return;
-  // A survey that was passed on before this node became the root has not made its former roots
-  // witnesses, so a reply could hide a loss. Otherwise the list belongs to later surveys only.
-  // Those must not hold the reply back, because each of them has its witnesses awaited again.
-  if (!open->was_passed_as_root && !open->former_roots.empty()) return;
+  // A survey that was passed on before this node became the root has not named its witnesses to the
+  // ledger, so a reply could hide a loss. Otherwise the list belongs to later surveys only. Those
+  // must not hold the reply back, because each of them has its witnesses awaited again.
+  if (!open->was_passed_as_root && !open->witnesses.empty()) return;
   ledgers_.ask_witnesses(id);
   const SurveyReply reply{open->passed, ledgers_.publishers(id)};
   if (reply.publishers.is_final) on_reply(group, id, reply);
 }
 
-void Surveys::on_reply(Group& group, const Id& id, const SurveyReply& reply) {
+void Surveys::on_reply(Group& group, const Id& id, SurveyReply reply) {
+  // The ledger may have forgotten streams that ended while this node was away.
+  if (const MonoTime absent_until = receiver_.absent_until(group);
+      absent_until != MonoTime::min()) {
+    std::optional<std::uint32_t>& gap_age_ms = reply.publishers.gap_age_ms;
+    gap_age_ms = std::min(gap_age_ms.value_or(UINT32_MAX), age_of(absent_until, context_.now()));
+  }
   if (reply.number == 0) {
     for (const Child& child : group.children) answer(group, id, child.peer, reply);
     return answer(group, id, context_.core.self, reply);
@@ -89,9 +95,11 @@ void Surveys::on_reply(Group& group, const Id& id, const SurveyReply& reply) {
 void Surveys::answer(Group& group, const Id& id, PeerRef asker, const SurveyReply& reply) {
   if (asker != context_.core.self && asker != resumers)
     return context_.send_down(group, asker, {id, encode(reply)});
-  // What the member learns concerns resuming subscribers too, but answers none of their questions.
-  const SurveyReply news{asker == resumers ? reply.number : 0, reply.publishers};
-  if (asker != resumers) receiver_.on_publishers(group, id, reply);
+  // The member and its resuming subscribers learn from each other's replies, but those answer none
+  // of their own questions.
+  const SurveyReply unasked{0, reply.publishers};
+  const SurveyReply& news = asker == resumers ? reply : unasked;
+  receiver_.on_publishers(group, id, asker == resumers ? unasked : reply);
   if (!group.is_member()) return;
   context_.core.upcalls.call(
       [&events = context_.core.events, id, news] { events.surveyed(id, news); });

@@ -19,7 +19,7 @@ class Surveys {
   // Takes a survey from a child, from this node's member, or from `resumers`.
   void on_survey(Group& group, PeerRef from, const wire::RecoveryData& data, const Survey& survey);
   // Takes a reply from the parent, or at the root from this node.
-  void on_reply(Group& group, const Id& id, const SurveyReply& reply);
+  void on_reply(Group& group, const Id& id, SurveyReply reply);
   // Answers the open surveys at the root, if the ledger is final now.
   void ledger_changed(Group& group, const Id& id);
 
@@ -34,10 +34,10 @@ class Surveys {
   // The surveys of one group that have no final reply yet.
   struct Open {
     std::multimap<PeerRef, Asker> askers;  // It has each asker's oldest and two newest surveys.
-    wire::Peers former_roots;              // The root must hear these witnesses before it answers.
+    wire::Peers witnesses;                 // The root must hear these before it answers.
     MonoTime passed_at = MonoTime::min();
     std::uint64_t passed = 0;  // The number of the survey that was passed on last.
-    // This node was the root then, so that survey's former roots have become witnesses.
+    // This node was the root then, so it awaits that survey's witnesses.
     bool was_passed_as_root = false;
     // A survey has come since then. The timer passes it on, and otherwise forgets this record.
     bool is_due = false;

@@ -1,5 +1,5 @@
-// Chooses the unused states that a node gives up, so that they cannot fill its tables. Roots erases
-// them (roots_eviction.cpp).
+// Chooses the unused states that a node gives up, so that they cannot fill its tables. Eviction
+// erases them.
 //
 // A root keeps an empty group for a while, so that a subscriber that reconnects finds its position
 // and the last message. Beyond Config::empty_groups_max, the oldest go at once. A full registry

@@ -73,8 +73,7 @@ void Keeping::write_changes() {
       wire::GroupState state = RootRegistry::told(*record, core_.now());
       // The disk keeps the definition, but not what describes the present root's work.
       state.awaits_claims = false;
-      state.listing_root = 0;
-      state.publishers.clear();
+      state.forget_publishers();
       state.requests.clear();
       core_.upcalls.call(
           [&events = core_.events, state = std::move(state)] { events.keep_state(state); });

@@ -204,10 +204,12 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     if (request.brief) return reply;
     reply.slow_consumers = flow_.slow_consumers(request.group);
     table_.plans->describe(reply);
-    if (reply.root && group->is_lent()) reply.loan = group->loan();
+    for (const wire::PathRef& path : group->paths())
+      if (reply.root) reply.direct_publishers.push_back(path.publisher);
     reply.messages =
         reply.position ? reply.position.sequence : count_of(LossReports::state(*group).latest);
     if (!reply.position) reply.messages += core_.events.routed_messages(request.group);
+    if (!reply.position && group->direct) reply.messages += group->direct->messages;
     reply.root_path = group->root_path();
     reply.children = group->children.peers();
     reply.more_children = reply.children.size() > reply_children_max;

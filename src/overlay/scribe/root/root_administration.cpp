@@ -84,12 +84,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
       state.life = record->state.life + 1;
       state.epoch = record->state.epoch + 1;
     }
-    const bool refused_joins = record != nullptr || core_.config.creators;
     roots_.found(std::move(state));
-    if (Group* founded = refused_joins ? table_.find(id) : nullptr) {
-      founded->unannounced = true;
-      core_.events.became_joinable(id);
-    }
     return {known(id) ? boost::system::error_code{} : errc::limit, false, wished.mode};
   }
   if (record->state.mode != wished.mode) {

@@ -17,18 +17,14 @@ namespace canopy::scribe {
 struct ReignEnd {
   wire::Position closed;
   std::uint64_t last_number = 0;
-  wire::LoanRef loan = {};  // If there is a loan, its holder continues from `last_number`.
 
   // A loss number has a count in its low bits, and above them its reign's mark, which is never 0.
   static constexpr unsigned mark_shift = 40;
 
-  static ReignEnd of(const wire::GroupState& state) {
-    return {state.closed, state.last_number, state.loan};
-  }
+  static ReignEnd of(const wire::GroupState& state) { return {state.closed, state.last_number}; }
   void write_to(wire::GroupState& state) const {
     state.closed = closed;
     state.last_number = last_number;
-    state.loan = loan;
   }
   // A root that replaced an unreachable one, and numbered no message, says so when it gives the
   // group back: it sends a last number without a mark.
@@ -89,6 +85,12 @@ enum class RivalEvent : std::uint8_t {
   checked,  // A search has ended, or this node has just become the root.
 };
 
+// The age of a time in a state, in which 0 stands for no time.
+inline std::uint32_t nonzero_age(MonoTime time, MonoTime now) {
+  const auto age = std::chrono::floor<std::chrono::milliseconds>(now - time).count();
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
+}
+
 struct RootRecord {
   struct Holder {
     PeerRef peer;
@@ -112,6 +114,10 @@ struct RootRecord {
   wire::GroupState state;
   MonoTime touched{};  // When a root last confirmed the replica, or the own group was last in use.
   MonoTime forget_at = never;  // When the tombstone of a deleted group expires.
+  // These stand for the ages of GroupState's list of publishers, on this node's clock.
+  MonoTime listed_since = never;
+  MonoTime gap_at = MonoTime::min();
+  MonoTime ended_at{};
 
   // --- As a replica ---
   PeerRef root;         // The peer that sent the state as its root, and counts on this copy.
@@ -125,12 +131,7 @@ struct RootRecord {
   // --- As a root that has taken over from a failed one (roots_takeover.cpp) ---
   PeerRef replaced_root;     // The unreachable root whose reign came just before this one.
   MonoTime orphans_until{};  // Until then, publishes wait for its children to rejoin.
-  MonoTime claims_until{};   // Until then, the holder of its loan may still call.
-  // While this root has not numbered beyond `unused_number`, a loan may continue in its own reign
-  // if it is from `failed_epoch`, the failed root's last, or if it is the `revoked` one.
-  std::uint64_t unused_number = 0;
-  std::uint64_t failed_epoch = 0;
-  wire::LoanRef revoked = {};
+  MonoTime claims_until{};   // Until then, a publisher may still claim a direct path.
 
   // --- As a root that was handed the group (roots_handover.cpp) ---
   // The old root, or after a failure the child that has the end of the order. It may be closer to

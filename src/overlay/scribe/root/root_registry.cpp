@@ -34,6 +34,8 @@ const RootRecord* RootRegistry::find(const Id& group) const { return find_mapped
 
 RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
   RootRecord* record = find(state.group);
+  const bool is_latest =
+      !record || record->listed_since == never || !supersedes(record->state, state);
   if (!record) {
     if (records_.size() >= states_max_) return nullptr;
     record = &records_[state.group];
@@ -42,9 +44,14 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
     record->state = merged(record->state, state);
   }
   record->state.closed = {};  // said of a handover, not of the group
-  record->state.loan = {};
-  record->state.awaits_claims = record->state.has_ledger = false;
+  record->state.awaits_claims = false;
   record->state.served_ms = 0;
+  if (is_latest && state.listed_ms != 0)
+    record->listed_since = now - std::chrono::milliseconds(state.listed_ms);
+  if (!state.ended.empty() && record->state.ended == state.ended)
+    record->ended_at = now - std::chrono::milliseconds(state.ended_age_ms);
+  if (state.gap_age_ms != 0)
+    record->gap_at = std::max(record->gap_at, now - std::chrono::milliseconds(state.gap_age_ms));
   record->touched = now;
   record->placed_in = 0;
   if (!record->state.deleted()) {
@@ -61,6 +68,9 @@ wire::GroupState RootRegistry::told(const RootRecord& record, MonoTime now) {
   wire::GroupState state = record.state;
   state.last_number = 0;  // it belongs to one handover
   state.awaits_claims = now < record.claims_until;
+  state.listed_ms = record.listed_since == never ? 0 : nonzero_age(record.listed_since, now);
+  state.gap_age_ms = record.gap_at == MonoTime::min() ? 0 : nonzero_age(record.gap_at, now);
+  state.ended_age_ms = state.ended.empty() ? 0 : nonzero_age(record.ended_at, now);
   if (state.deleted() && record.forget_at > now) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(record.forget_at - now);
     state.deleted_for_ms = static_cast<std::uint32_t>(left.count());
@@ -202,8 +212,15 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   // If a later generation has begun to count its lives anew, the removal is not one of its logs.
   const wire::LogRemoval removal = std::max(a.log_removed, b.log_removed);
   if (!differ_in_generation || removal.life < state.life) state.log_removed = removal;
-  if (a.listing_root != b.listing_root && !supersedes(a, b) && !supersedes(b, a))
-    state.listing_root = 0;
+  // A state from the disk has no list of publishers.
+  if (state.listed_ms == 0 && state.publishers.empty()) {
+    const wire::GroupState& listing = a.listed_ms != 0 ? a : b;
+    state.publishers = listing.publishers;
+    state.listed_ms = listing.listed_ms;
+    state.gap_age_ms = listing.gap_age_ms;
+    state.ended = listing.ended;
+    state.ended_age_ms = listing.ended_age_ms;
+  }
   if (differ_in_generation) return state;
   // A deletion ends every generation that it has met.
   if (a.life == b.life || state.deleted()) {

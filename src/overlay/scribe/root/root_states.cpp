@@ -4,7 +4,6 @@
 
 #include "base/rare.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
-#include "overlay/scribe/recovery/recovery.hpp"
 
 namespace canopy::scribe {
 
@@ -81,7 +80,18 @@ void RootStates::withdraw_replicas(const RootRecord& record) {
 
 void RootStates::send_transfers() {
   const Duration longer = core_.pastry.round_trips().for_answer();
-  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now(), longer)) {
+  const auto size_of = [this](const Id& id) -> std::size_t {
+    const RootRecord* record = registry_.find(id);
+    if (!record) return 0;
+    const wire::GroupState& state = record->state;
+    std::size_t bytes = state.subjects.size() + state.ended.size();
+    for (const PeerRef publisher : state.publishers) {
+      const PeerDescriptor& peer = core_.env.peers()[publisher];
+      bytes += peer.name.size() + peer.zone.size() + 64 * (1 + peer.addresses.size());
+    }
+    return bytes;
+  };
+  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now(), longer, size_of)) {
     send(batch);
     if (batch.repeated) check_on(batch.peer);
   }
@@ -101,17 +111,23 @@ ReignEnd RootStates::reign_end(const Id& id) const {
   const Group* group = table_.find(id);
   ReignEnd end{ordering_.last_position(id), group ? group->last_number : 0};
   const RootRecord* record = registry_.find(id);
-  if (group && group->is_lent() && record && record->successor) {
-    end.loan = group->loan();
-    return end;
-  }
   const bool goes_back = record && record->successor && record->successor == record->replaced_root;
   // In the daemons' own groups, the report also makes members repeat what the other side has
   // missed.
   if (!goes_back || is_housekeeping(record->state.name)) return end;
   const bool withdrawn = group && group->order && group->order->scope == EpochScope::withdrawn;
-  if (withdrawn || (end.closed.sequence == 0 && count_of(end.last_number) == 0)) end.mark_unused();
+  const bool had_paths =
+      group && group->direct && !group->order && group->direct->accepted_at == end.last_number;
+  const bool is_unused = end.closed.sequence == 0 && count_of(end.last_number) == 0 && !had_paths;
+  if (withdrawn || is_unused) end.mark_unused();
   return end;
+}
+
+void RootStates::describe_service(wire::GroupState& state) const {
+  const Group* group = table_.find(state.group);
+  if (!group || group->root_since == never) return;
+  state.served_ms = nonzero_age(group->root_since, core_.now());
+  state.awaits_claims |= !group->paths().empty();
 }
 
 void RootStates::send(const StateTransfers::Batch& batch) {
@@ -132,7 +148,7 @@ void RootStates::send(const StateTransfers::Batch& batch) {
     if (!message.handover) continue;
     record->given = reign_end(id);
     record->given.write_to(message.states.back());
-    recovery_->ledgers().describe(message.states.back());
+    describe_service(message.states.back());
   }
   ++core_.counters.replica_updates_sent;
   core_.send(batch.peer, std::move(message));

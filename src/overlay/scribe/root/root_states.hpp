@@ -12,18 +12,14 @@
 
 namespace canopy::scribe {
 
-class LazyRecovery;
-
 // Reconstructs a group's state from what this node knows as part of its tree.
 wire::GroupState state_from_tree(const Group& group, const Id& id);
 
 class RootStates {
  public:
-  RootStates(Environment& core, const GroupTable& table, LazyRecovery& recovery,
-             const Ordering& ordering)
+  RootStates(Environment& core, const GroupTable& table, const Ordering& ordering)
       : core_(core),
         table_(table),
-        recovery_(recovery),
         ordering_(ordering),
         registry_(core.config.groups_max, core.config.deletion_memory),
         transfers_(core.config.request_retry_interval) {}
@@ -74,6 +70,8 @@ class RootStates {
   void send_ahead(PeerRef successor, const Id& id);
   // Where this root's messages end, as its successor is to be told.
   ReignEnd reign_end(const Id& id) const;
+  // Adds what only the state of a handover says about this root.
+  void describe_service(wire::GroupState& state) const;
   // The peer that would be the root without this node. It is empty if no other peer stays.
   PeerRef successor(const Id& id) const;
 
@@ -92,7 +90,6 @@ class RootStates {
 
   Environment& core_;
   const GroupTable& table_;
-  LazyRecovery& recovery_;
   const Ordering& ordering_;
   RootRegistry registry_;
   StateTransfers transfers_;

@@ -10,6 +10,7 @@
 #include "base/assert.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/state/sequencer.hpp"
 
 namespace canopy::scribe {
@@ -38,7 +39,12 @@ Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& orderin
       publishes_(publishes),
       registry_(states.registry()),
       transfers_(states.transfers()),
-      replay_(std::move(replay)) {}
+      replay_(std::move(replay)),
+      eviction_(core, table, tree, states, keeping) {}
+
+PublisherLists Roots::publishers() {
+  return {core_, table_, states_, keeping_, losses_.recovery()};
+}
 
 // --- Epochs ---
 
@@ -76,26 +82,6 @@ void Roots::renew_epoch(const Id& id) {
   begin_epoch(id, *record);
   states_.replicate(id, *record);
   keeping_.note_change(id);
-}
-
-// --- Loans ---
-
-// Only the first claim can succeed. A root that revokes a loan renews the epoch first.
-bool Roots::continue_loan(const Group& group, const wire::LoanCall& claim) {
-  RootRecord& record = *registry_.find(claim.group);
-  if (group.loan() || group.last_number != record.unused_number || record.failed_epoch == 0)
-    return false;
-  const std::uint64_t failed_epoch = std::exchange(record.failed_epoch, 0);
-  if (failed_epoch != claim.reign) return false;
-  record.replaced_root = {};
-  return true;
-}
-
-void Roots::note_revoked(const Group& group, const Id& id, const wire::LoanRef& loan) {
-  RootRecord& record = *registry_.find(id);
-  record.revoked = loan;
-  record.failed_epoch = 0;
-  record.unused_number = group.last_number;
 }
 
 // --- Reviews ---
@@ -185,7 +171,7 @@ void Roots::refresh_own(const Id& id) {
   RootRecord* record = registry_.find(id);
   if (!record || !record->is_own() || core_.departing) return;
   if (!abandoned(id, *record)) return states_.replicate(id, *record);
-  forget_empty_group(id);
+  eviction_.forget_empty_group(id);
 }
 
 void Roots::refresh() {
@@ -194,9 +180,9 @@ void Roots::refresh() {
   const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
   for (const Id& id : registry_.expired(since, core_.now())) {
     const RootRecord& record = *registry_.find(id);
-    if (!record.state.created || repair().may_forget(record)) forget(id);
+    if (!record.state.created || repair().may_forget(record)) eviction_.forget(id);
   }
-  forget_oldest_deletions(core_.config.deletions_max, SIZE_MAX);
+  eviction_.forget_oldest_deletions(core_.config.deletions_max, SIZE_MAX);
   states_.offer_kept();
 }
 
@@ -213,8 +199,8 @@ void Roots::tick() {
     refresh_at_ = registry_.records().empty() ? never : now + core_.config.child_refresh_interval;
     if (!core_.departing) refresh();
   }
-  for (std::size_t left = slice_items_max; left != 0 && eviction_deadline() <= now; --left)
-    evict_empty_group(now);
+  for (std::size_t left = slice_items_max; left != 0 && eviction_.deadline() <= now; --left)
+    eviction_.evict_empty_group(now);
   states_.send_transfers();
   keeping_.look_after_kept();
 }
@@ -223,7 +209,7 @@ MonoTime Roots::next_deadline() const {
   const MonoTime now = core_.now();
   return std::min({now < orphans_until() ? orphans_until() : never, reviews_.next_deadline(now),
                    refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
-                   search_.next_deadline(), std::max(now, eviction_deadline())});
+                   search_.next_deadline(), std::max(now, eviction_.deadline())});
 }
 
 }  // namespace canopy::scribe

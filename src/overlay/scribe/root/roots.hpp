@@ -14,9 +14,7 @@
 //   roots_isolation.cpp    A node that hears no peer has ordered groups.
 //   roots_definitions.cpp  A created group's state is missing or out of date.
 //   roots_intake.cpp       States arrive from other peers or from the disk.
-//   roots_publishers.cpp   The root lists its publishers for the next one.
-//   roots_eviction.cpp     Unused states make room.
-//   roots.cpp              Epochs, loans, and the periodic work.
+//   roots.cpp              Epochs and the periodic work.
 //
 // A part of a Scribe node. Not thread-safe.
 #pragma once
@@ -26,12 +24,13 @@
 #include <string>
 
 #include "base/lazy.hpp"
-#include "overlay/scribe/root/eviction_policy.hpp"
+#include "overlay/scribe/root/eviction.hpp"
 #include "overlay/scribe/root/failed_roots.hpp"
 #include "overlay/scribe/root/isolation_history.hpp"
 #include "overlay/scribe/root/keeping.hpp"
 #include "overlay/scribe/root/majority.hpp"
 #include "overlay/scribe/root/orphan_wait.hpp"
+#include "overlay/scribe/root/publisher_lists.hpp"
 #include "overlay/scribe/root/replica_repair.hpp"
 #include "overlay/scribe/root/resenders.hpp"
 #include "overlay/scribe/root/review_schedule.hpp"
@@ -72,6 +71,8 @@ class Roots {
         Publishes& publishes, Replay replay);
 
   const RootRecord* record(const Id& id) const { return registry_.find(id); }
+  Eviction& eviction() { return eviction_; }
+  PublisherLists publishers();
 
   // --- Taking over (roots_takeover.cpp) ---
   // The link to a peer has broken. Pastry has not evicted the peer yet.
@@ -113,10 +114,10 @@ class Roots {
   // This process was paused, so others may have taken over from it.
   void doubt();
   void peer_returned(PeerRef peer);
-  // Call it before this root serves a publish, a loan call, or a change of the group. Returns
-  // whether the root must first find out if there is another. The message then waits for the
-  // search, unless there is no room or it may be from before a pause. Its sender repeats a message
-  // that is dropped.
+  // Call it before this root serves a publish, a call about a direct path, or a change of the
+  // group. Returns whether the root must first find out if there is another. The message then waits
+  // for the search, unless there is no room or it may be from before a pause. Its sender repeats a
+  // message that is dropped.
   bool hold_in_doubt(const Id& id, const wire::RoutedBody& body);
   // The same for a routed message while rings merge: it may come from the other side, whose members
   // are still below another root.
@@ -160,32 +161,12 @@ class Roots {
   // If the state is a tombstone, ends the service and the tree, and returns true.
   bool withdraw_deleted(const Id& id, RootRecord& record);
 
-  // --- The list of publishers (roots_publishers.cpp) ---
-  // This root is about to serve a publish, which may then have to wait.
-  void note_publisher(const Id& id, PeerRef publisher);
-  bool delays_publishes(const Id& id) const;
-  // Brings GroupState::publishers up to date. Peers that live stay listed, except `ended`.
-  void list_publishers(const Id& id, PeerRef next = {}, PeerRef ended = {});
-  void unlist_publisher(PeerRef ended);
-
-  // --- Empty groups that nobody has created (roots_eviction.cpp) ---
-  // Unless the group's subscribers have `left`, they are given time to come back.
-  void note_empty(const Id& id, bool left);
-  // A group without members has had a message, and so starts its time again.
-  void note_published(const Id& id);
-  void note_in_use(const Id& id) { eviction_.remove_empty(id); }
-  // Forgets the first group that may go at that time. Returns false if there is none.
-  bool evict_empty_group(MonoTime time);
-
-  // --- Epochs, loans and time (roots.cpp) ---
+  // --- Epochs and time (roots.cpp) ---
   // The caller replicates the state afterwards. `closed` is where the previous epoch ended.
   void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {},
                    Succession succession = Succession::handover);
   // Begins a larger epoch and replicates it, as when a peer has got further than this root.
   void renew_epoch(const Id& id);
-  // Returns whether nobody but the claim's holder has numbered messages since its loan began.
-  bool continue_loan(const Group& group, const wire::LoanCall& claim);
-  void note_revoked(const Group& group, const Id& id, const wire::LoanRef& loan);
   void activated();
   void ring_changed();
   void tick();
@@ -258,11 +239,11 @@ class Roots {
   // --- roots_rivals.cpp ---
   bool meet_stranger(const wire::RoutedBody& body);
   void abdicate(const Id& id, RootRecord& record);
-  void confirm_still_root(const Id& id, RootRecord& record, const Search& search);
+  void confirm_still_root(RootRecord& record, const Search& search);
   void merge_with_rival(Group& group, RootRecord& record, const wire::GroupState& theirs);
   void report_lost_rivals();
   void report_gaps(const std::vector<Id>& groups);
-  void tell_of_rival(const Id& id, RootRecord& record);
+  void tell_of_rival(const wire::GroupState& theirs, RootRecord& record);
 
   // --- roots_isolation.cpp ---
   bool is_cut_off() const;
@@ -293,15 +274,6 @@ class Roots {
   void report_lost(const wire::GroupState& state, std::string what);
   void report_other_order(const wire::GroupState& theirs);
 
-  // --- roots_eviction.cpp ---
-  MonoTime eviction_deadline() const;
-  void forget(const Id& id);
-  void forget_empty_group(const Id& id);
-  void forget_replicas(PeerRef root, const std::vector<Id>& groups);
-  void forget_oldest_deletions(std::size_t kept, std::size_t count_max);
-  void make_room();
-  RootRecord* store(const wire::GroupState& state);
-
   // --- roots.cpp ---
   void begin_rounds(Group& group, RootRecord& record);
   void plan_review();
@@ -328,7 +300,7 @@ class Roots {
 
   Majority majority_{core_};
   ReviewSchedule reviews_;
-  EvictionPolicy eviction_;
+  Eviction eviction_;
   std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
   std::unique_ptr<Failures> failures_;     // made by failures()
   MonoTime refresh_at_ = never;

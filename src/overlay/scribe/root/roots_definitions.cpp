@@ -47,7 +47,7 @@ bool Roots::withhold_service(const Id& id) {
   if (const Group* group = table_.find(id); group && group->serves_as_root()) return false;
   const Search& search = search_.at(id);
   const RootRecord* record = registry_.find(id);
-  if (record && is_obsolete(record->state)) forget(id);
+  if (record && is_obsolete(record->state)) eviction_.forget(id);
   if (search.best && is_obsolete(*search.best)) search_.forget_answers(id);
   wire::GroupState state = state_found(id, search);
   if (table_.find(id) && is_obsolete(state)) {
@@ -68,7 +68,7 @@ bool Roots::withhold_service(const Id& id) {
   const auto creates = [](const wire::RoutedBody& body) {
     return holds_alternative<wire::GroupCreate>(body);
   };
-  if (may_create && std::ranges::any_of(search.held, creates)) forget(id);
+  if (may_create && std::ranges::any_of(search.held, creates)) eviction_.forget(id);
   give_up_search(id, core_.config.heartbeat_interval,
                  may_create ? Service::needs_creation : Service::needs_definition);
   return true;
@@ -100,7 +100,7 @@ bool Roots::review_definition(const Id& id, RootRecord& record) {
       table_.find(id)->step_down();
       withdraw_deleted(id, record);
     }
-    forget(id);
+    eviction_.forget(id);
     return false;
   }
   const bool is_serving = record.role() == RootRole::root && !record.successor;

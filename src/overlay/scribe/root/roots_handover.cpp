@@ -35,19 +35,10 @@ bool has_come_back(const RootRecord& record, const wire::GroupState& state) {
 void note_taken(RootRecord& record, const ReignEnd& end) {
   constexpr std::size_t taken_before_max = 8;
   const ReignEnd before = std::exchange(record.taken, end);
-  if (!before || before.loan) return;  // A lent group can come again with the same number.
+  if (!before) return;
   std::vector<ReignEnd>& ends = record.taken_before;
   if (ends.size() == taken_before_max) ends.erase(ends.begin());
   ends.push_back(before);
-}
-
-// Whether this root and the one that hands over have the same loan, so that only its borrower has
-// numbered messages on either side.
-bool shares_loan(const Group& group, const RootRecord& record, const wire::GroupState& theirs) {
-  if (!theirs.loan || record.successor) return false;
-  if (group.is_lent())
-    return group.loan() == theirs.loan && same_reign(group.last_number, theirs.last_number);
-  return record.revoked == theirs.loan && group.last_number == record.unused_number;
 }
 
 }  // namespace
@@ -105,7 +96,7 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
     reply.handover = record->successor == from;
     if (reply.handover) record->given = states_.reign_end(request.group);
     states_.reign_end(request.group).write_to(reply.states.back());
-    losses_.recovery()->ledgers().describe(reply.states.back());
+    states_.describe_service(reply.states.back());
   } else if (record && !own && record->given_to && record->given_to != from &&
              core_.now() < record->given_until) {
     // The successor may have answered the same question before it got the group.
@@ -177,8 +168,12 @@ void Roots::handed_over_to(PeerRef peer, const Id& id) {
   record.given_to = peer;
   record.given_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   record.touched = core_.now();
-  if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
-  losses_.recovery()->ledgers().handed_over(*group, id, peer);
+  if (auto last = table_.last.find(id, core_.now())) core_.send(peer, std::move(*last));
+  group->root_since = never;
+  group->listed_since = never;
+  for (const wire::PathRef& path : group->paths())
+    losses_.recovery()->ledgers().note_witness(*group, id, path.publisher);
+  losses_.recovery()->ledgers().handed_over(id, peer);
   tree_.step_down_below(*group, id, peer);
   ordering_.handed_over(*group, id, peer);
   if (search_.contains(id)) redirect_search(id, peer);
@@ -198,7 +193,7 @@ void Roots::resume(const Id& id, RootRecord& record) {
   // A successor that had taken the group would have confirmed that before its goodbye.
   const bool refused =
       states_.is_leaving(record.successor) || core_.pastry.has_left(record.successor);
-  if (!refused) losses_.recovery()->ledgers().note_witness(group, id, record.successor);
+  if (!refused) losses_.recovery()->ledgers().succeed(group, id, {record.state.publishers});
   record.successor = {};
   record.replaced_root = {};
   group.become_root();
@@ -309,27 +304,20 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   search_.handover_received();
   record.offer_pending = false;
   const MonoTime root_since = group ? group->root_since : never;
-  const bool had_loan = state.loan || (group && group->is_lent());
   if (was_replaced(record, record.taken)) abdicate(id, record);
 
   const bool was_root = group && group->serves_as_root();
-  if (was_root && shares_loan(*group, record, state)) {
-    ++core_.counters.roots_merged;
-    begin_epoch(id, record);
-    losses_.inherit_loan(*group, id, state.last_number, state.loan);
-    states_.replicate(id, record);
-  } else if (was_root) {
+  if (was_root) {
     merge_with_rival(*group, record, state);
   } else {
     serve_handed_over(record, state);
     group = table_.find(id);
     if (!group) return false;
     record.replaced_root = {};
-    record.failed_epoch = 0;  // Continuing the other root's loan would hide this side's messages.
   }
 
-  losses_.recovery()->ledgers().take_over(*group, from, state, root_since);
-  if (state.awaits_claims || (had_loan && !group->is_lent())) await_claims(record);
+  publishers().inherit(*group, from, state, root_since);
+  if (state.awaits_claims) await_claims(record);
   record.predecessor_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   if (record.state.name == state.name) {
     tree_.adopt_old_root(id, from);

@@ -30,7 +30,7 @@ bool Roots::keep(const wire::GroupState& state) {
   const std::uint32_t life_before = before ? before->state.life : 0;
   const bool served = before && before->is_own();
   const wire::GroupState own = served ? before->state : wire::GroupState{};
-  RootRecord* record = store(state);
+  RootRecord* record = eviction_.store(state);
   if (!record) return false;
   keeping_.note_change(state.group);
   if (served) report_lost(own, lost_between(own, state, record->state));
@@ -135,7 +135,7 @@ void Roots::on_states(PeerRef from, const wire::RootStates& message) {
     core_.send(from, wire::RootStatesAck{.nonce = message.nonce, .leaving = true});
     return;
   }
-  forget_replicas(from, message.forgotten);
+  eviction_.forget_replicas(from, message.forgotten);
   bool all_kept = true;
   for (const wire::GroupState& state : message.states) {
     // Its sender must end the tree of a deleted group, not attach it here.
@@ -225,7 +225,7 @@ void Roots::restore(const wire::GroupState& state) {
     if (keep(state)) states_.offer(*in_use);
     return;
   }
-  RootRecord* record = store(state);
+  RootRecord* record = eviction_.store(state);
   if (!record) return;
   record->offer_pending = true;
   record->is_surplus = true;
@@ -244,7 +244,7 @@ void Roots::adopt(const wire::GroupState& state) {
   if (removes_log) states_.send_to_closest(state.group);
   // An offer that names an end comes from report_gap().
   const bool reports_gap = state.closed && record.is_own() && !record.successor;
-  if (reports_gap && core_.now() >= record.rival_told_until) tell_of_rival(state.group, record);
+  if (reports_gap && core_.now() >= record.rival_told_until) tell_of_rival(state, record);
   const bool may_serve = !record.is_own() && core_.pastry.is_root(state.group) &&
                          core_.events.validity_of(record.state) == Validity::valid;
   if (!may_serve) return;

@@ -152,7 +152,7 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   const bool root_has_left = record && record->is_rootless() && core_.pastry.has_left(record->root);
   if (root_has_left || core_.pastry.leaf_set().empty()) return false;
   const Group* group = table_.find(id);
-  const bool knows_end = group && Ordering::recoverable(*group, false).end;
+  const bool knows_end = group && Ordering::recoverable(*group).end;
   const Duration heartbeat = core_.config.heartbeat_interval;
   const Duration longest = core_.answer_time(OrphanWait::after_silence(heartbeat));
   const Duration wait = knows_end ? core_.answer_time(heartbeat / 2) : longest;

@@ -110,7 +110,7 @@ void Roots::abdicate(const Id& id, RootRecord& record) {
 
 // The search has found no other root. But if a holder has a later state, there was one meanwhile,
 // and this root's next epoch must come after that root's.
-void Roots::confirm_still_root(const Id& id, RootRecord& record, const Search& search) {
+void Roots::confirm_still_root(RootRecord& record, const Search& search) {
   record.change_role(RoleEvent::search_ended);
   if (!search.best || !supersedes(*search.best, record.state)) return;
   // The later state is from the successor, which has been told where this root ends.
@@ -118,7 +118,7 @@ void Roots::confirm_still_root(const Id& id, RootRecord& record, const Search& s
   const bool is_kept = keep(*search.best);
   if (!is_kept || !record.is_own()) return;
   rare<"roots: one in doubt had a stand-in meanwhile">();
-  tell_of_rival(id, record);
+  tell_of_rival(*search.best, record);
 }
 
 // A rival has handed over to this node, which serves the group too. The rival's tree moves below
@@ -135,7 +135,7 @@ void Roots::merge_with_rival(Group& group, RootRecord& record, const wire::Group
   group.become_root();
   if (is_unused) {
     begin_epoch(id, record, ordering_.last_position(id), Succession::rival_unused);
-    if (!group.is_lent()) losses_.begin_reign(group, id, group.last_number);
+    losses_.begin_reign(group, id, group.last_number);
   } else {
     begin_epoch(id, record);
     record.merged_epoch = record.state.epoch;
@@ -174,10 +174,11 @@ void Roots::report_gap(const Id& id) {
 }
 
 // Tells the members that they may have missed the messages of another root.
-void Roots::tell_of_rival(const Id& id, RootRecord& record) {
+void Roots::tell_of_rival(const wire::GroupState& theirs, RootRecord& record) {
+  const Id& id = theirs.group;
   record.rival_told_until = core_.now() + rival_report_heartbeats * core_.config.heartbeat_interval;
   tracking_.root_lost(*table_.find(id), {});  // This node does not know the rival's tree.
-  losses_.recovery()->ledgers().note_gap(*table_.find(id), id);
+  publishers().add_rival(*table_.find(id), theirs);
   renew_epoch(id);
   losses_.begin_reign(*table_.find(id), id);
   await_claims(record);

@@ -27,7 +27,6 @@
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/members/tracking.hpp"
-#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/root/roots.hpp"
 #include "overlay/scribe/state/sequencer.hpp"
 #include "overlay/scribe/tree/tree.hpp"
@@ -245,7 +244,7 @@ void Roots::finish_search(const Id& id) {
   if (RootRecord* record = registry_.find(id)) {
     record->change_rival_check(RivalEvent::checked);
     if (record->is_in_doubt()) {
-      confirm_still_root(id, *record, search);
+      confirm_still_root(*record, search);
       // While the root was in doubt, epoch_overtaken() has left this to the end of the search.
       group = table_.find(id);
       const bool is_overtaken = group && group->standing() == Standing::root &&
@@ -272,8 +271,10 @@ void Roots::serve_what_was_found(const Id& id, const Search& search) {
   const bool is_wanted = group && (group->is_member() || !group->children.empty());
   const PeerRef lost_root = search.lost_root ? search.lost_root : last_known_root(group);
   RootRecord* record = registry_.find(id);
-  if (search.best && (!record || adds_to(record->state, *search.best))) {
-    record = store(*search.best);
+  // A state from the disk has no list of publishers.
+  if (search.best &&
+      (!record || record->listed_since == never || adds_to(record->state, *search.best))) {
+    record = eviction_.store(*search.best);
     keeping_.note_change(id);
   }
   if (record) {
@@ -298,7 +299,7 @@ void Roots::found(wire::GroupState state) {
   state.epoch = std::max<std::uint64_t>(state.epoch, 1);
   state.version = 1;
   if (!tree_.enter(state.group, state.name)) return;
-  if (RootRecord* record = store(state)) {
+  if (RootRecord* record = eviction_.store(state)) {
     serve(state.group, *record, Start::founding);
     if (Group* group = table_.find(state.group)) expect_strays(*group);
   } else {
@@ -335,8 +336,6 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   const bool replaces_unreachable =
       is_failover && (record.is_rootless() || (is_user_ordered(record.state) && is_cut_off()));
   const PeerRef replaced_root = replaces_unreachable ? record.root : PeerRef{};
-  const std::uint64_t listing_root = record.state.listing_root;
-  const std::vector<std::uint64_t> publishers = record.state.publishers;
   assume_root_role(record, is_failover);
 
   // Move to the top of the tree.
@@ -347,7 +346,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   tree_.release_parent(*group, id);
   group->become_root();
   group->orders.draining = false;
-  if (!group->is_member() && group->children.empty()) note_empty(id, false);
+  if (!group->is_member() && group->children.empty()) eviction_.note_empty(id, false);
 
   // Begin to number messages.
   if (!end && is_user_ordered(record.state)) {
@@ -358,23 +357,16 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   } else {
     begin_rounds(*group, record);
   }
-  if (end.loan) {
-    losses_.inherit_loan(*group, id, end.last_number, end.loan);
-  } else {
-    losses_.begin_reign(*group, id, end.last_number);
-  }
+  losses_.begin_reign(*group, id, end.last_number);
   if (is_failover) await_claims(record);
-  record.unused_number = group->last_number;
   record.replaced_root = replaced_root;
 
   // Tell recovery who may know of earlier messages.
   const bool is_new = start == Start::founding && !path_changed;
   group->root_since = std::min(group->root_since, is_new ? unused_since(core_) : core_.now());
-  losses_.recovery()->ledgers().note_witness(*group, id, replaced_root);
+  group->listed_since = std::min(group->root_since, record.listed_since);
   group->orders.durable = record.state.mode == wire::GroupMode::durable;
-  if (is_failover) losses_.recovery()->ledgers().succeed(*group, id, listing_root, publishers);
-  record.state.listing_root = 0;
-  list_publishers(id);
+  if (!end) publishers().take_over(*group, id, record);  // A handover brings its own list.
 
   // Tell the children, the holders and the disk.
   tree_.take_list(*group, id, record.state.access, record.state.life);
@@ -387,8 +379,6 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
 
 // Changes the role, and clears what the record has kept from an earlier reign of this node.
 void Roots::assume_root_role(RootRecord& record, bool is_failover) {
-  record.failed_epoch = is_failover ? record.state.epoch : 0;
-  record.revoked = {};
   record.merged_epoch = 0;
   record.orphans_until = {};
   if (is_failover && may_lose_orphans(record) && core_.now() < orphans_until()) {
@@ -414,7 +404,8 @@ void Roots::recover_order(const Id& id, RootRecord& record) {
   Group& group = *table_.find(id);
   const wire::AccessRef& list = record.state.access;
   const bool is_open = grant_of(list, wire::Right::publish).everybody && !restricts_joining(list);
-  const auto [end, source] = Ordering::recoverable(group, !is_open);
+  const auto [end, source] =
+      Ordering::recoverable(group, is_open ? UINT64_MAX : record.state.epoch);
   if (source) record.predecessor = source;
   begin_epoch(id, record, end, Succession::uncertain);
   record.state.recovered = end;
@@ -431,11 +422,11 @@ wire::Position Roots::recovered(const Id& id) const {
   return own && !same_order(own.epoch, end.epoch) ? end : wire::Position{};
 }
 
-// Somebody may hold a loan that this root does not know of, so changes of the group wait. The
-// loan's holder starts to claim it up to 1.5 heartbeats after a failure. The claim then waits for
+// A publisher may have a direct path that this root does not know of, so changes of the group
+// wait. It starts to claim it up to 1.5 heartbeats after a failure. The claim then waits for
 // the old root to be evicted, which takes as long as it took here.
 void Roots::await_claims(RootRecord& record) {
-  if (record.state.mode == wire::GroupMode::best_effort && core_.events.expects_loans() &&
+  if (record.state.mode == wire::GroupMode::best_effort && core_.events.expects_direct_paths() &&
       !core_.pastry.leaf_set().empty())
     record.claims_until = core_.now() + core_.answer_time(2 * core_.config.heartbeat_interval);
 }

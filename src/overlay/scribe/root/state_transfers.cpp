@@ -55,7 +55,8 @@ bool StateTransfers::has_copies() const {
                              [](const auto& queue) { return queue.first.second == Purpose::copy; });
 }
 
-std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Duration longer_wait) {
+std::vector<StateTransfers::Batch> StateTransfers::take_due(
+    MonoTime now, Duration longer_wait, const std::function<std::size_t(const Id&)>& size_of) {
   std::vector<Batch> batches;
   for (auto entry = queues_.begin(); entry != queues_.end();) {
     Queue& queue = entry->second;
@@ -64,11 +65,15 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Durati
       continue;
     }
     if (queue.under_way.empty()) {
-      while (!queue.waiting.empty() && queue.under_way.size() < batch_max) {
+      std::size_t bytes = 0;
+      while (!queue.waiting.empty() && queue.under_way.size() < batch_max &&
+             bytes < batch_bytes_max) {
         const Id next =
             queue.preferred.empty() ? queue.waiting.begin()->first : queue.preferred.pop();
         // The confirmation of a copy that went ahead still counts: the peer may refuse this batch.
-        if (queue.waiting.erase(next) != 0) queue.under_way.push_back(next);
+        if (queue.waiting.erase(next) == 0) continue;
+        queue.under_way.push_back(next);
+        if (size_of) bytes += size_of(next);
       }
       queue.nonce = ++last_nonce_;
       queue.attempts = 0;

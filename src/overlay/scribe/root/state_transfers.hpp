@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
@@ -27,6 +28,8 @@ enum class Purpose : std::uint8_t {
 class StateTransfers {
  public:
   static constexpr std::size_t batch_max = 64;
+  // A batch ends at this size, well below the limit of a header, because its states may yet grow.
+  static constexpr std::size_t batch_bytes_max = std::size_t{64} << 10;
   static constexpr unsigned attempts_max = 8;
 
   explicit StateTransfers(Duration retry_interval) : retry_interval_(retry_interval) {}
@@ -54,7 +57,8 @@ class StateTransfers {
   };
   // To send now. A peer that has not confirmed after attempts_max is given up
   // (its failure or the next refresh decides what then).
-  std::vector<Batch> take_due(MonoTime now, Duration longer_wait = {});
+  std::vector<Batch> take_due(MonoTime now, Duration longer_wait = {},
+                              const std::function<std::size_t(const Id&)>& size_of = nullptr);
 
   // A batch of one group that is still waiting, to be sent out of turn. The group leaves the
   // queue when this batch is confirmed, and is otherwise sent again in its turn.

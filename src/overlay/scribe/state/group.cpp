@@ -15,16 +15,6 @@ bool contains(const wire::Peers& path, PeerRef peer) noexcept {
 
 }  // namespace
 
-void Group::announce_loan(const wire::LoanRef& loan) noexcept {
-  loan_ = loan;
-  loan_stage_ = loan ? LoanStage::announced : LoanStage::none;
-}
-
-void Group::grant_loan() noexcept {
-  CANOPY_ASSERT(loan_stage_ != LoanStage::none);
-  loan_stage_ = LoanStage::granted;
-}
-
 bool Group::on_root_path(PeerRef peer) const noexcept { return contains(root_path_, peer); }
 
 wire::Peers Group::path_below(PeerRef self, std::size_t max) const {

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -63,13 +64,6 @@ enum class SenderVerdict {
   stray,      // it takes this node for its child by mistake
 };
 
-// Who numbers the messages of a best-effort group (loan/README.md).
-enum class LoanStage : std::uint8_t {
-  none,       // The root numbers them, and there is no loan.
-  announced,  // The tree knows of a loan. Only the root ever gets beyond this stage.
-  granted,    // The holder of the loan numbers them, so the root must not.
-};
-
 // What the root has decided for the whole tree, as far as this node has heard.
 struct RootOrders {
   bool durable = false;             // A log stores the messages.
@@ -81,10 +75,17 @@ struct RootOrders {
 struct MemberRecovery {
   std::shared_ptr<recovery::Inbox> inbox;
   MonoTime joined_at{};
-  PeerRef known_root;
-  // The root's numbers show a loss that has been neither repaired nor reported (doubt.hpp).
-  bool has_doubt = false;
-  bool catching_up = false;  // Publishers wait for this member's fetches.
+  MonoTime detached_at = never;  // Since then, a failure has left this node without a parent.
+  MonoTime rejoined_at = MonoTime::min();
+  MonoTime absent_until = MonoTime::min();  // The end of the latest such time that was too long.
+  bool catching_up = false;                 // Publishers wait for this member's fetches.
+};
+
+// What a node of the tree knows of the publishers that send past it (direct/README.md).
+struct DirectState {
+  wire::PathList list;
+  std::uint64_t messages = 0;     // This node knows of so many messages on those paths.
+  std::uint64_t accepted_at = 0;  // Group::last_number when this root last accepted a path.
 };
 
 class Group {
@@ -120,24 +121,21 @@ class Group {
   std::uint32_t anycasts_taken = 0;   // that want no reply; wraps around
   bool has_plans = false;             // PlanTable has an entry for this stay in the tree
   bool keeps_history = false;         // as an ordered group's former root (Ordering::handed_over)
-  bool unannounced = false;           // at the root: patterns have to join before its first message
 
-  // Empty exactly in the stage `none`.
-  const wire::LoanRef& loan() const noexcept { return loan_; }
-  bool is_lent() const noexcept { return loan_stage_ == LoanStage::granted; }
-  // An empty loan ends the present one. Announcing the present one again takes its grant back.
-  void announce_loan(const wire::LoanRef& loan) noexcept;
-  void grant_loan() noexcept;
-
-  // Recovery (recovery/README.md). Ordered groups and logs have histories of their own. But a
-  // pattern reads no log, and keeps no position to resume from, so every group needs a ledger.
-  bool has_ledger() const noexcept { return has_ledger_; }
-  bool recovers() const noexcept {
-    return has_ledger() && (!orders.durable || local.feeds_pattern) && !order;
+  std::unique_ptr<DirectState> direct;  // It exists once the group has had a direct path.
+  std::span<const wire::PathRef> paths() const noexcept {
+    return direct ? std::span<const wire::PathRef>(direct->list.paths)
+                  : std::span<const wire::PathRef>();
   }
+
+  // Recovery (recovery/README.md). Ordered groups and logs have histories of their own. They have a
+  // ledger too, for the subscribers that resume from a time when the group was best-effort.
+  bool has_ledger() const noexcept { return has_ledger_; }
+  bool recovers() const noexcept { return has_ledger() && !orders.durable && !order; }
   MemberRecovery recovery;
   // Including the roots that have handed over to this one, and a time in which there was none.
   MonoTime root_since = never;
+  MonoTime listed_since = never;  // At the root: its ledger reaches back to this time.
   bool wants_pause() const noexcept {
     return (local.is_full || recovery.catching_up) && !orders.ignore_subscribers;
   }
@@ -247,7 +245,6 @@ class Group {
   wire::Peers root_path_;  // from the root down to the parent; kept while joining
   std::unique_ptr<DuplicateWindow> seen_;
   MonoTime former_welcome_until_{};
-  wire::LoanRef loan_;
   PeerRef parent_;
   PeerRef former_parent_;
   PeerRef candidate_;
@@ -259,7 +256,6 @@ class Group {
   bool former_parent_told_ = true;
   bool been_in_tree_ = false;
   bool has_ledger_;  // It follows from the name, and is kept because each message needs it.
-  LoanStage loan_stage_ = LoanStage::none;
   Standing standing_ = Standing::joining;
 };
 

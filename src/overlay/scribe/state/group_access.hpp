@@ -17,7 +17,6 @@ struct GroupAccess {
   wire::ProofRef proof;    // this node's, of its right to be a member
   wire::AccessRef former_list;
   MonoTime former_until = {};
-  MonoTime open_loans_until = {};  // a loan from before the first list may still report
   // Of children that have asked before this node was in the tree.
   std::map<PeerRef, wire::ProofRef> proofs;
 };

@@ -32,6 +32,7 @@ class GroupTable {
   std::size_t internal_groups = 0;  // How many of `groups` are internal.
   Neighbors neighbors;
   LastStore last;
+  LastStore last_direct;  // It has the latest message of each group that came on a direct path.
   KeptBodies kept;
   PlanHooks* plans = nullptr;
   bool overload_stays = false;  // This node has too many children, and has failed to shed any.
@@ -93,14 +94,16 @@ class GroupTable {
     last.passed(message, env_.config, env_.now(), env_.counters, checked);
     env_.start_timer(last.settle_at());
   }
-  // The borrower of a loan reports its latest message. Shortly after the group has got an access
-  // list, that message may predate the list, so it is kept only if the list allows its publisher.
-  void passed_on_loan(const wire::Multicast& message) {
-    const Group* group = find(message.group);
-    const GroupAccess* access = group != nullptr ? group->access.get() : nullptr;
-    if (access == nullptr || env_.now() >= access->open_loans_until ||
-        grants(grant_of(access->list, wire::Right::publish), message.id.publisher))
-      passed(message, group);
+
+  void passed_directly(const wire::Multicast& message) {
+    last_direct.passed(message, env_.config, env_.now(), env_.counters);
+    env_.start_timer(last_direct.settle_at());
+  }
+  void keep_last(LastStore& store, wire::LastReply reply) {
+    const Group* group = find(reply.group);
+    store.take(std::move(reply), env_.config, env_.now(), env_.counters,
+               group != nullptr && group->list());
+    env_.start_timer(store.settle_at());
   }
 
   // Whether the child gets the multicast through a relay plan instead of from this node.
@@ -111,6 +114,20 @@ class GroupTable {
   void send_in_order(const Group& group, PeerRef child, wire::Message message) const {
     if (group.has_plans) plans->send_barriers(wire::lane_of(message), child);
     env_.send(child, std::move(message));
+  }
+
+  void announce_paths(const Group& group, const Id& id) const {
+    if (!group.direct) return;
+    for (const Child& child : group.children)
+      if (group.may_get(child)) announce_paths(group, id, child.peer);
+  }
+  void announce_paths(const Group& group, const Id& id, PeerRef child) const {
+    env_.send(child,
+              wire::DirectCall{
+                  .group = id, .step = wire::direct_step::announce, .list = paths_of(group)});
+  }
+  static wire::PathList paths_of(const Group& group) {
+    return group.direct ? group.direct->list : wire::PathList{};
   }
 
   void place_changed(const Id& id) {

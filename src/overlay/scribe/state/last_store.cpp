@@ -54,7 +54,7 @@ wire::LastReply reply_of(const wire::Multicast& message) {
 wire::Position stamp_of(const wire::Multicast& message) noexcept {
   if (message.epoch != 0) return {message.epoch, message.sequence};
   if (message.reign == 0) return {};
-  return {message.reign, count_of(message.sequence) | best_effort_stamp};
+  return {message.reign, count_of(message.sequence) << stamp_count_shift | best_effort_stamp};
 }
 
 struct LastStore::State {
@@ -102,15 +102,19 @@ LastStore::State& LastStore::state() { return get_or_make(state_); }
 
 void LastStore::passed(const wire::Multicast& message, const Config& config, MonoTime now,
                        Counters& counters, bool checked) {
-  wire::LastReply reply = reply_of(message);
+  take(reply_of(message), config, now, counters, checked);
+}
+
+void LastStore::take(wire::LastReply reply, const Config& config, MonoTime now, Counters& counters,
+                     bool checked) {
   State& all = state();
-  const auto kept = all.entry(message.group);
+  const auto kept = all.entry(reply.group);
   const bool overtaken = reply.stamp && reply.stamp < kept->message.stamp &&
                          of_an_order(reply.stamp) == of_an_order(kept->message.stamp) &&
                          now < kept->came + overtaking_intervals * config.heartbeat_interval;
   if (overtaken) return;
+  kept->came = now - std::chrono::milliseconds(reply.age_ms);
   all.put(kept, std::move(reply));
-  kept->came = now;
   kept->checked = checked;
   all.settle_interval = config.heartbeat_interval;
   if (all.settle_at == never) all.settle_at = now + config.heartbeat_interval;
@@ -118,6 +122,15 @@ void LastStore::passed(const wire::Multicast& message, const Config& config, Mon
     ++counters.last_dropped;
     all.drop(all.kept.begin());
   }
+}
+
+bool LastStore::is_later(const Id& group, const wire::MessageId& message,
+                         MonoTime published_at) const {
+  const auto* found = state_ ? state_->by_group.find(group) : nullptr;
+  if (!found || !(*found)->message.found) return true;
+  const wire::MessageId& kept = (*found)->message.id;
+  return same_publisher(kept, message) ? kept.sequence < message.sequence
+                                       : (*found)->came <= published_at;
 }
 
 bool LastStore::wants(const wire::LastReply& reply) const {
@@ -133,12 +146,11 @@ bool LastStore::heard_of(const Id& group, const wire::Position& stamp) {
   return true;
 }
 
-bool LastStore::forget_unchecked(const Id& group, const wire::Grant& publishers) {
-  if (!state_ || !state_->by_group.find(group)) return false;
+void LastStore::forget_unchecked(const Id& group, const wire::Grant& publishers) {
+  if (!state_ || !state_->by_group.find(group)) return;
   const auto kept = state_->entry(group);
-  if (std::exchange(kept->checked, true)) return false;
+  if (std::exchange(kept->checked, true)) return;
   if (!grants(publishers, kept->message.id.publisher)) state_->drop(kept);
-  return true;
 }
 
 void LastStore::disbelieve(const Id& group) {
@@ -154,6 +166,14 @@ std::optional<wire::LastReply> LastStore::find(const Id& group) const {
   const Kept& kept = **found;
   if (!kept.message.found || later(kept.newest, kept.message.stamp)) return std::nullopt;
   return kept.message;
+}
+
+std::optional<wire::LastReply> LastStore::find(const Id& group, MonoTime now) const {
+  std::optional<wire::LastReply> reply = find(group);
+  if (!reply) return reply;
+  const auto age = std::chrono::floor<std::chrono::milliseconds>(now - passed_at(group)).count();
+  reply->age_ms = static_cast<std::uint32_t>(std::min<std::int64_t>(age, UINT32_MAX));
+  return reply;
 }
 
 wire::Position LastStore::newest(const Id& group) const {

@@ -25,6 +25,8 @@ inline bool of_an_order(const wire::Position& stamp) noexcept {
   return (stamp.sequence & best_effort_stamp) == 0;
 }
 
+// The lowest bits of such a sequence count the messages that have come past the tree since.
+inline constexpr unsigned stamp_count_shift = 22;
 wire::Position stamp_of(const wire::Multicast& message) noexcept;
 
 // Whether a message with this stamp is later than one with the other. If they are of two modes
@@ -44,6 +46,11 @@ class LastStore {
   // access list.
   void passed(const wire::Multicast& message, const Config& config, MonoTime now,
               Counters& counters, bool checked = false);
+  // The same for a message that another peer has kept, with its stamp and age.
+  void take(wire::LastReply reply, const Config& config, MonoTime now, Counters& counters,
+            bool checked);
+  // Whether a message of that time is later than the one that is here, whatever their stamps say.
+  bool is_later(const Id& group, const wire::MessageId& message, MonoTime published_at) const;
   // Whether this is later than what is here, and than all that is known of.
   bool wants(const wire::LastReply& reply) const;
   // Somebody knows of a message with this stamp: true if none so late was heard of.
@@ -53,6 +60,8 @@ class LastStore {
 
   // Nothing if there is none, or a later one is known of.
   std::optional<wire::LastReply> find(const Id& group) const;
+  // The same with its age.
+  std::optional<wire::LastReply> find(const Id& group, MonoTime now) const;
   // The stamp of the latest one that is known of.
   wire::Position newest(const Id& group) const;
   // When the one that is here came, or `never`.
@@ -63,8 +72,8 @@ class LastStore {
   void prefetch_entry(const Id& group) const;
   void forget(const Id& group);
   // Forgets a message that passed while the group had no access list, unless the grant names its
-  // publisher. Returns whether there was such a message, whoever had published it.
-  bool forget_unchecked(const Id& group, const wire::Grant& publishers);
+  // publisher.
+  void forget_unchecked(const Id& group, const wire::Grant& publishers);
 
   // When settle() has something to copy.
   MonoTime settle_at() const noexcept;

@@ -12,7 +12,7 @@ class LocalMember {
  public:
   // The states follow each other in this order, and end() leads back from any of them.
   enum class State : std::uint8_t {
-    absent,    // No subscriber is here, so `watches_members` and `feeds_pattern` do not matter.
+    absent,    // No subscriber is here, so `watches_members` does not matter.
     entering,  // The node has not been in the tree since the membership began, so it is owed
                // nothing.
     entered,   // It has been in the tree since then. It may be looking for a new parent now.
@@ -36,13 +36,11 @@ class LocalMember {
   void end() noexcept {
     state_ = State::absent;
     watches_members = false;
-    feeds_pattern = false;
   }
 
   bool is_full = false;          // A subscriber has no room, and wants publishers to wait.
   bool drops = false;            // All subscribers have the flow policy `drop`.
   bool watches_members = false;  // A subscriber wants to know who joins and leaves.
-  bool feeds_pattern = false;    // A pattern has subscribed at some time during this membership.
   // The watchers have been told that this node joined, and not yet that it left. This outlasts
   // end(), until MemberCounts has reported the change.
   bool is_announced = false;

@@ -55,33 +55,26 @@ LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
   }
   oldest = std::exchange(latest, Reign{mark, 0, {}});
   if (oldest.mark == 0) {
-    latest.start = latest.floor = latest.highest = count_of(number);
+    latest.floor = latest.highest = count_of(number);
   } else {
     latest.unexplained_since = now;
   }
   return latest;
 }
 
-std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream) {
-  if (last == 0) return std::nullopt;
-  if (same_reign(last, stream.latest)) return std::max(stream.latest, last) - last;
-  if (!same_reign(last, stream.previous)) return std::nullopt;
-  return std::max(stream.previous, last) - last + count_of(stream.latest);
-}
-
-void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, LossCause cause) {
+void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count) {
   if (count_of(last) < count || is_retired(last)) return;
   const std::uint64_t before = last - count;
   Reign& reign = reign_of(before, now);
-  extend(reign, count_of(before), now, cause);
+  extend(reign, count_of(before), now);
   if (count != 0) fill(reign, count_of(before) + 1, count_of(last), now);
   reign.highest = std::max(reign.highest, count_of(last));
 }
 
-void LossMeter::expect(const wire::StreamState& stream, MonoTime now, LossCause cause) {
+void LossMeter::expect(const wire::StreamState& stream, MonoTime now) {
   if (stream.latest == 0 || is_retired(stream.latest)) return;
   Reign& reign = reign_of(stream.latest, now);
-  extend(reign, count_of(stream.latest), now, cause);
+  extend(reign, count_of(stream.latest), now);
   auto& [latest, oldest] = reigns_;
   if (&reign == &oldest) {
     // Either the sender has not heard of the handover yet, or the earlier root is back.
@@ -92,20 +85,10 @@ void LossMeter::expect(const wire::StreamState& stream, MonoTime now, LossCause 
   }
   if (stream.previous == 0 || std::exchange(latest.previous, stream.previous) != 0) return;
   const std::uint64_t end = count_of(stream.previous);
-  if (oldest.mark == 0) oldest = {stream.previous >> count_bits, end, {}, end, 0, never, end};
+  if (oldest.mark == 0) oldest = {stream.previous >> count_bits, end, {}, end, 0, never};
   if (oldest.mark != stream.previous >> count_bits) return;
-  extend(oldest, end, now, LossCause::peer_failure);
+  extend(oldest, end, now);
   latest.unexplained_since = never;
-}
-
-bool LossMeter::drop_unused_reign(std::uint64_t number) {
-  auto& [latest, oldest] = reigns_;
-  const std::uint64_t mark = number >> count_bits;
-  if (latest.mark == 0 || latest.mark == mark || latest.highest != 0 || latest.previous != 0 ||
-      count_of(number) == 0 || (oldest.mark != 0 && oldest.mark != mark))
-    return false;
-  latest = std::exchange(oldest, {});
-  return true;
 }
 
 wire::StreamState LossMeter::state() const noexcept {
@@ -127,20 +110,13 @@ bool LossMeter::awaits(std::uint64_t number) const {
   return next != reign->missing.begin() && count <= std::prev(next)->second.last;
 }
 
-bool LossMeter::has_accounted_for(std::uint64_t number) const {
-  const Reign& latest = reigns_.front();
-  if (latest.mark == number >> count_bits && count_of(number) > latest.highest) return false;
-  const Reign* reign = find(number);
-  return reign && count_of(number) > reign->start && !awaits(number);
-}
-
 bool LossMeter::awaits_up_to(std::uint64_t number) const {
   const Reign* reign = find(number);
   return reign && (!reigns_.back().missing.empty() ||
                    (!reign->missing.empty() && reign->missing.begin()->first <= count_of(number)));
 }
 
-void LossMeter::extend(Reign& reign, std::uint64_t count, MonoTime now, LossCause cause) {
+void LossMeter::extend(Reign& reign, std::uint64_t count, MonoTime now) {
   if (count <= reign.highest) return;
   while (reign.missing.size() >= stretches_max) {
     const auto first = reign.missing.begin();
@@ -148,7 +124,7 @@ void LossMeter::extend(Reign& reign, std::uint64_t count, MonoTime now, LossCaus
     reign.floor = std::max(reign.floor, first->second.last);
     reign.missing.erase(first);
   }
-  reign.missing.emplace(reign.highest + 1, Stretch{count, now, cause});
+  reign.missing.emplace(reign.highest + 1, Stretch{count, now});
   reign.highest = count;
 }
 
@@ -160,17 +136,16 @@ void LossMeter::fill(Reign& reign, std::uint64_t first, std::uint64_t last, Mono
     const auto [from, stretch] = *--found;
     if (stretch.last < first) return;
     reign.missing.erase(found);
-    if (from < first) reign.missing.emplace(from, Stretch{first - 1, stretch.since, stretch.cause});
-    if (last < stretch.last)
-      reign.missing.emplace(last + 1, Stretch{stretch.last, now, stretch.cause});
+    if (from < first) reign.missing.emplace(from, Stretch{first - 1, stretch.since});
+    if (last < stretch.last) reign.missing.emplace(last + 1, Stretch{stretch.last, now});
   }
 }
 
-std::uint64_t LossMeter::take_lost(MonoTime missing_since, LossCause cause) {
-  std::uint64_t lost = cause == LossCause::peer_failure ? std::exchange(lost_early_, 0) : 0;
+std::uint64_t LossMeter::take_lost(MonoTime missing_since) {
+  std::uint64_t lost = std::exchange(lost_early_, 0);
   for (Reign& reign : reigns_) {
     std::erase_if(reign.missing, [&](const auto& entry) {
-      if (entry.second.since > missing_since || entry.second.cause != cause) return false;
+      if (entry.second.since > missing_since) return false;
       lost += entry.second.last - entry.first + 1;
       reign.floor = std::max(reign.floor, entry.second.last);
       return true;

@@ -1,10 +1,9 @@
-// What a member of a best-effort group does not get, to the message: by the
-// numbers that the root gives to its multicasts.
+// Follows the counter of a best-effort group's tree, and shows which of its numbers are missing.
 //
-// A number that stays missing although a later one has come is a loss, once it
-// can no longer be on its way through a former parent. Each root numbers from 1. After a
-// handover the next root announces the previous root's last number, so counts stay exact.
-// After any other change of root the loss is unknown. Bounded. No I/O. Not thread-safe.
+// The root counts its multicasts. A number that stays missing although a later one has come may
+// still be on its way through a former parent. Each root counts from 1. After a handover the next
+// root announces the previous root's last number, and after any other change of root it is unknown
+// what is missing. Bounded. No I/O. Not thread-safe.
 #pragma once
 
 #include <array>
@@ -28,38 +27,23 @@ std::uint64_t count_of(std::uint64_t number) noexcept;
 
 bool same_reign(std::uint64_t a, std::uint64_t b) noexcept;
 
-// Set in every number. A subscriber's position lacks it while a loss before it is unreported.
-inline constexpr std::uint64_t accounted_bit = std::uint64_t{1} << 40;
-
-// The messages that the roots have numbered after `last`; nothing if that cannot be known.
-std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream);
-
 class LossMeter {
  public:
-  // The `count` multicasts up to `last` arrived, perhaps a second time. `cause` explains any that
-  // are missing just before them.
-  void note(std::uint64_t last, MonoTime now, std::uint32_t count = 1,
-            LossCause cause = LossCause::peer_failure);
+  // The `count` multicasts up to `last` arrived, perhaps a second time.
+  void note(std::uint64_t last, MonoTime now, std::uint32_t count = 1);
 
   // The parent has sent everything up to `stream.latest`.
-  void expect(const wire::StreamState& stream, MonoTime now,
-              LossCause cause = LossCause::peer_failure);
+  void expect(const wire::StreamState& stream, MonoTime now);
   wire::StreamState state() const noexcept;
-  // Forgets the latest reign if it has had no message and no predecessor, and `number` is of the
-  // one before it or there was none. Returns whether it did.
-  bool drop_unused_reign(std::uint64_t number);
 
-  bool knows_reign_of(std::uint64_t number) const { return find(number) != nullptr; }
-  // All three are false for a number that the meter knows nothing about.
+  // Both are false for a number that the meter knows nothing about.
   bool has_received(std::uint64_t number) const;
   bool awaits(std::uint64_t number) const;
-  // Whether it has arrived before or has been counted as lost.
-  bool has_accounted_for(std::uint64_t number) const;
   // Whether it still awaits this number or an earlier one, also of the previous root.
   bool awaits_up_to(std::uint64_t number) const;
 
   // How many have been missing since then or longer. They count as lost.
-  std::uint64_t take_lost(MonoTime missing_since, LossCause cause = LossCause::peer_failure);
+  std::uint64_t take_lost(MonoTime missing_since);
   // Whether the root changed at or before that time, and no handover has been announced.
   bool take_root_change(MonoTime changed_by);
 
@@ -74,7 +58,6 @@ class LossMeter {
   struct Stretch {
     std::uint64_t last = 0;
     MonoTime since{};
-    LossCause cause = LossCause::peer_failure;
   };
   // Of one root; the one before may still send.
   struct Reign {
@@ -84,12 +67,11 @@ class LossMeter {
     std::uint64_t floor = 0;                   // nothing is known about counts up to this one
     std::uint64_t previous = 0;                // as in StreamState
     MonoTime unexplained_since = never;        // when it replaced a root that did not hand over
-    std::uint64_t start = 0;                   // counting began after this one
   };
   const Reign* find(std::uint64_t number) const;
   bool is_retired(std::uint64_t number) const;
   Reign& reign_of(std::uint64_t number, MonoTime now);
-  void extend(Reign& reign, std::uint64_t count, MonoTime now, LossCause cause);
+  void extend(Reign& reign, std::uint64_t count, MonoTime now);
   static void fill(Reign& reign, std::uint64_t first, std::uint64_t last, MonoTime now);
 
   std::array<Reign, 2> reigns_;  // the latest first

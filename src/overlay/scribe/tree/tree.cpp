@@ -78,7 +78,7 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
     listener_.membership_begins(*group, id);
     group->local.begin(group->in_tree());
     // A carrier does not know whose messages it has. Passing over a member loses none, because
-    // channels and loans then send directly, and wait if their subscribers want that.
+    // channels and direct paths then send directly, and wait if their subscribers want that.
     group->local.drops = core_.has_had_dropping_subscribers && is_carrier(*group->name());
   }
   table_.members_changed(id);
@@ -209,10 +209,11 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   }
   tracking_.child_taken(group, child.peer);
   table_.members_changed(id);
-  core_.send(child.peer,
-             wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
-                           group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
-                           LossReports::state(group), group.orders.durable, group.loan()});
+  core_.send(
+      child.peer,
+      wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
+                    group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
+                    LossReports::state(group), group.orders.durable, GroupTable::paths_of(group)});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
   listener_.child_acknowledged(group, id, child.peer);
 }
@@ -593,6 +594,7 @@ void Tree::prune(const Id& id, bool after_leave) {
   say_farewell(*group, id);
   table_.members_changed(id);
   table_.last.forget(id);
+  table_.last_direct.forget(id);
   tracking_.leaves_tree(*group, id);
   if (is_internal(*group->name())) --table_.internal_groups;
   table_.groups.erase(id);

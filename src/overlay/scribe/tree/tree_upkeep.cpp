@@ -165,8 +165,10 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
       access.proof = core_.access.prove(id, wire::Right::join, key);
   }
   // Anyone can publish while the list is lost, and later members must not be given that message.
-  if (list && table_.last.forget_unchecked(id, list->publish))
-    access.open_loans_until = core_.now() + core_.operation_time(core_.config.request_timeout);
+  if (list) {
+    table_.last.forget_unchecked(id, list->publish);
+    table_.last_direct.forget_unchecked(id, list->publish);
+  }
   if (group.parent()) {
     table_.neighbors.change(group.parent(), Side::child_of, above, edge_above(group, id));
   }
@@ -214,6 +216,7 @@ void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
   forget_parent(group, id);
   // Whoever counts what it counts may find out last that it is dead, or cut off.
   if (loss != Loss::told) group.left_until += core_.config.child_expiry;
+  group.recovery.detached_at = std::min(group.recovery.detached_at, core_.now());
   if (loss == Loss::failed) {
     group.drop_parent();
   } else {

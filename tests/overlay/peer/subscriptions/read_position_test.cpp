@@ -26,18 +26,6 @@ TEST(ReadPosition, OnlyANoticeWithAPositionMovesIt) {
   EXPECT_EQ(position.get(), (StreamPosition{7, 2}));
 }
 
-TEST(ReadPosition, DropsMoveOnlyALossNumber) {
-  ReadPosition position;
-  position.pass_dropped(5);
-  EXPECT_EQ(position.get(), StreamPosition{});
-  position.set({7, 10});
-  position.pass_dropped(5);
-  EXPECT_EQ(position.get(), (StreamPosition{7, 10}));
-  position.set({0, 10});
-  position.pass_dropped(5);
-  EXPECT_EQ(position.get(), (StreamPosition{0, 15}));
-}
-
 TEST(ReadPosition, MarksCountOnlyOnceACursorIsKept) {
   const wire::CursorMark begin{wire::CursorMark::begins, 0, WallTime(std::chrono::hours(1)), true};
   ReadPosition position;

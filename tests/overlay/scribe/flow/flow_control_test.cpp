@@ -150,8 +150,11 @@ TEST_P(FlowTest, ARetryThatOverlapsSingleMessagesDeliversEachOnce) {
                             .origin = healthy,
                             .body = numbered_batch(0, 10).body,
                             .count = 10};
-  for (const wire::Publish& part : {wire::slice(batch, 0, 1), wire::slice(batch, 1, 1), batch,
-                                    batch, wire::slice(batch, 5, 1)}) {
+  // A publisher's first message waits until the root has listed it.
+  net[root].peer->receive(healthy, wire::slice(batch, 0, 1));
+  net.run_for(300ms);
+  for (const wire::Publish& part :
+       {wire::slice(batch, 1, 1), batch, batch, wire::slice(batch, 5, 1)}) {
     net[root].peer->receive(healthy, part);
   }
   net.run_for(1s);

@@ -35,9 +35,9 @@ class SurveysTest : public testing::Test, private Host {
     group.become_root();
     group.root_since = net.now();
   }
-  // The child's survey names `former_root`.
+  // The child's survey names `publisher`.
   void receive_survey(std::uint64_t number) {
-    parts.on(child, {.group = id, .body = encode(Survey{number}), .peers = {former_root}});
+    parts.on(child, {.group = id, .body = encode(Survey{number}), .peers = {publisher}});
   }
   void receive_final_copy(PeerRef witness, const std::vector<Mark>& marks) {
     parts.on(witness, {id, encode(LedgerCopy{{.marks = marks, .is_final = true}}), witness});
@@ -48,9 +48,9 @@ class SurveysTest : public testing::Test, private Host {
   test::Box& box = *boxes[0];
   const PeerRef parent = boxes[1]->ref;
   const PeerRef child = boxes[2]->ref;
-  const PeerRef former_root = boxes[3]->ref;
+  const PeerRef publisher = boxes[3]->ref;
   const Id id = group_id(test::prices, 160);
-  // Only `former_root` knows of this stream.
+  // Only `publisher` knows of this stream.
   const Mark missed{.stream = {Id::hash_of("publisher"), 1, 1}, .index = 7};
   Config config;
   Environment core{config, box.peer->pastry(), box, box, [] {}};
@@ -69,6 +69,7 @@ class SurveysTest : public testing::Test, private Host {
 
   void loop_back(const wire::RecoveryData&) override {}
   const wire::Publish* oldest_pending(const Id&) override { return nullptr; }
+  std::uint64_t answered_index(const Id&, wire::Chain end) override { return end.index; }
   void sources_changed(const Id&) override {}
   wire::Position position_of(const Id&, const KeptBatch&) const override { return {}; }
   wire::Position recovered(const Id&) const override { return {}; }
@@ -79,7 +80,7 @@ class SurveysTest : public testing::Test, private Host {
   void room_changed(const Id&) override {}
 };
 
-TEST_F(SurveysTest, ANewRootHearsTheFormerRootsOfASurveyThatItHadPassedToItsParent) {
+TEST_F(SurveysTest, ANewRootHearsTheWitnessesOfASurveyThatItHadPassedToItsParent) {
   group.begin_join(1);
   ASSERT_EQ(group.on_join_ack(parent, 1, {parent}, core.self), AckVerdict::attached);
   receive_survey(1);
@@ -92,7 +93,7 @@ TEST_F(SurveysTest, ANewRootHearsTheFormerRootsOfASurveyThatItHadPassedToItsPare
   net.run_for(parts.surveys().next_deadline() - net.now());
   parts.surveys().tick();
   ASSERT_TRUE(final_replies.empty());
-  receive_final_copy(former_root, {missed});
+  receive_final_copy(publisher, {missed});
   ASSERT_EQ(final_replies.size(), 1U);
   EXPECT_EQ(final_replies[0].number, 2U);
   ASSERT_EQ(final_replies[0].publishers.marks.size(), 1U);
@@ -105,7 +106,7 @@ TEST_F(SurveysTest, ALaterSurveyDoesNotHoldBackTheReplyToOneWhoseWitnessesHaveAn
   receive_survey(1);
   receive_survey(2);
   ASSERT_TRUE(final_replies.empty());
-  receive_final_copy(former_root, {missed});
+  receive_final_copy(publisher, {missed});
   ASSERT_EQ(final_replies.size(), 1U);
   EXPECT_EQ(final_replies[0].number, 1U);
 }

@@ -40,7 +40,9 @@ class LastMessagesOfAGroup : public testing::TestWithParam<wire::GroupMode> {
   void expect_all_accounted_for() {
     net.run_for(30s);
     for (const Box* box : net.live()) {
-      EXPECT_EQ(box->delivered.size() + reported(*box), 10U);
+      // A best-effort member cannot count a stream of which it has had nothing.
+      const bool can_count = GetParam() == wire::GroupMode::ordered || !box->delivered.empty();
+      EXPECT_EQ(box->delivered.size() + reported(*box), can_count ? 10U : 0U);
       EXPECT_EQ(box->gaps.empty() && box->loss_causes.empty(), box->delivered.size() == 10);
       EXPECT_EQ(box->detachments.size(), 1U);
     }
@@ -92,7 +94,7 @@ TEST_P(LastMessagesOfAGroup, AreReportedBelowALinkThatIsTooSlow) {
   publish_ten();
   EXPECT_FALSE(net.remove(root, prices));
   expect_all_accounted_for();
-  EXPECT_EQ(reported(*leaf), 10U);
+  EXPECT_TRUE(leaf->delivered.empty());
 }
 
 TEST_P(LastMessagesOfAGroup, AreReportedToAPeerThatWasCutOff) {

@@ -66,7 +66,7 @@ TEST(RootRecord, AnIsolationIsRememberedUntilTheCheck) {
 }
 
 TEST(ReignEnd, AnUnusedReignDiffersFromEveryLossNumber) {
-  EXPECT_EQ(std::uint64_t{1} << ReignEnd::mark_shift, accounted_bit);
+  EXPECT_EQ(count_of(std::uint64_t{1} << ReignEnd::mark_shift), 0U);
   ReignEnd end;
   EXPECT_FALSE(end.is_unused());
   end.last_number = loss_number(Id::hash_of("root"), 1, 1, 0);

@@ -11,6 +11,15 @@ using namespace std::chrono_literals;
 
 Id numbered_group(int i) { return Id::hash_of("group-" + std::to_string(i)); }
 
+TEST(StateTransfers, LargeStatesMakeSmallerBatches) {
+  StateTransfers transfers(std::chrono::seconds(1));
+  for (int n = 0; n < 64; ++n) {
+    transfers.enqueue(PeerRef{1}, Purpose::replica, numbered_group(n), MonoTime{});
+  }
+  const auto size_of = [](const Id&) { return StateTransfers::batch_bytes_max / 4; };
+  EXPECT_EQ(transfers.take_due(MonoTime{}, {}, size_of).at(0).groups.size(), 4U);
+}
+
 TEST(StateTransfers, GatherWhatGoesToOnePeerIntoOneBatch) {
   StateTransfers transfers(1s);
   transfers.enqueue(ann, Purpose::replica, numbered_group(1), start);

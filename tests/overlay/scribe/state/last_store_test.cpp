@@ -13,7 +13,9 @@ namespace {
 class LastStoreTest : public testing::Test {
  protected:
   static Id group(int number) { return Id::hash_of("group-" + std::to_string(number)); }
-  static wire::Position stamp(std::uint64_t count) { return {1, best_effort_stamp | count}; }
+  static wire::Position stamp(std::uint64_t count) {
+    return {1, best_effort_stamp | count << stamp_count_shift};
+  }
   static wire::Multicast message(std::uint64_t reign, std::uint64_t count,
                                  const std::string& text = "news", int in = 0) {
     wire::Multicast made;

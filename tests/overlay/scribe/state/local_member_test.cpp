@@ -23,10 +23,9 @@ TEST(LocalMember, ANewMembershipInheritsNoWishOfTheLastOne) {
   member.begin(true);
   member.is_full = true;
   member.watches_members = true;
-  member.feeds_pattern = true;
   member.end();
   member.begin(true);
-  EXPECT_FALSE(member.is_full || member.watches_members || member.feeds_pattern);
+  EXPECT_FALSE(member.is_full || member.watches_members);
 }
 
 }  // namespace
