@@ -287,6 +287,7 @@ Parts::Received Parts::select(const wire::Batch& batch, const Recipient& recipie
   wire::BatchWriter allowed;
   std::uint64_t dropped = 0;
   bool has_withheld = false;
+  bool is_unpaced = false;
   wire::GroupName name{{}, recipient.creator};
   const interest::NameRecord* record = nullptr;
   const auto is_outdated = [&](const Stamp& stamp, std::string_view of) {
@@ -314,9 +315,11 @@ Parts::Received Parts::select(const wire::Batch& batch, const Recipient& recipie
       ++dropped;
     } else {
       wire::NamedEntry{entry.number, entry.name, stamp->content}.append_to(allowed);
+      is_unpaced |= stamp->is_unpaced;
     }
   }
   Received received{allowed.count() == 0 ? wire::Batch{} : allowed.finish()};
+  received.is_unpaced = is_unpaced;
   if (dropped == 0 && !has_withheld) return received;
   ++missed_reports_;
   received.lost = dropped;

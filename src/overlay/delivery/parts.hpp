@@ -129,6 +129,7 @@ class Parts {
     wire::Batch batch;  // These messages are to be delivered. They have no stamps.
     // It is set if a loss is to be reported. A count of 0 is unknown.
     std::optional<std::uint64_t> lost = {};
+    bool is_unpaced = false;  // Some of them are of a group that waits for no subscriber.
   };
   // Checks a named batch from a pattern's tree or a route. The messages of names that nobody has
   // created are also remembered as their last ones, unless they are replayed.

@@ -9,8 +9,9 @@ namespace {
 
 constexpr std::size_t generation_offset = 1;
 constexpr std::size_t list_mark_offset = 5;
-constexpr std::size_t count_offset = 9;
-constexpr std::size_t members_offset = 10;
+constexpr std::size_t unpaced_offset = 9;
+constexpr std::size_t count_offset = 10;
+constexpr std::size_t members_offset = 11;
 constexpr std::size_t member_size = Id::byte_count;
 constexpr std::uint8_t count_of_everybody = 255;
 static_assert(wire::grants_max < count_of_everybody);
@@ -34,6 +35,7 @@ std::string Stamp::encode(const wire::GroupState& group) {
   wire::store_big_endian(&stamp[generation_offset], group.generation);
   wire::store_big_endian(&stamp[list_mark_offset],
                          scribe::short_mark(scribe::mark_of(group.access)));
+  stamp[unpaced_offset] = static_cast<char>(group.ignore_subscribers);
   const wire::Grant& join = scribe::grant_of(group.access, wire::Right::join);
   stamp[count_offset] =
       static_cast<char>(join.everybody ? count_of_everybody : join.peers.size() + join.keys.size());
@@ -47,7 +49,7 @@ std::optional<Stamp> Stamp::parse(std::string_view bytes) noexcept {
   if (bytes.size() < members_offset) return std::nullopt;
   Stamp stamp{wire::load_big_endian<std::uint32_t>(&bytes[generation_offset]),
               wire::load_big_endian<std::uint32_t>(&bytes[list_mark_offset]), std::nullopt,
-              bytes.substr(members_offset)};
+              bytes.substr(members_offset), bytes[unpaced_offset] != 0};
   const auto count = static_cast<std::uint8_t>(bytes[count_offset]);
   if (count == count_of_everybody) return stamp;
   if (stamp.content.size() < count * member_size) return std::nullopt;

@@ -2,7 +2,8 @@
 // to a pattern. A pattern's tree mixes subscribers with different rights, and their peers do not
 // know the group's access list, so the stamp says who may get the message:
 //
-//     u8 0 | u32 generation | u32 list mark | u8 count | count * 20 bytes of a peer's id or a key
+//     u8 0 | u32 generation | u32 list mark | u8 unpaced | u8 count | count * 20 bytes of an id or
+//     key
 //
 // A count of 255 stands for everybody, and no content begins with 0 (wire/content.hpp). A stamp
 // without a content says that the publisher has withheld messages, because it knew of no subscriber
@@ -41,6 +42,7 @@ struct Stamp {
   std::uint32_t list_mark = 0;
   std::optional<std::string_view> members;  // It is not set if everybody may join.
   std::string_view content;
+  bool is_unpaced = false;  // The group was created so that publishers wait for no subscriber.
 };
 
 }  // namespace canopy::delivery

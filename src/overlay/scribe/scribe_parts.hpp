@@ -142,6 +142,12 @@ struct Scribe::Parts final : Tree::Listener,
   std::uint64_t answered_index(const Id& id, wire::Chain end) override {
     return publisher.answered_index(id, end);
   }
+  std::optional<wire::Position> acknowledged_until(const Id& id) override {
+    return publisher.acknowledged_until(id);
+  }
+  void on_order_end(PeerRef from, const Id& id, std::optional<wire::Position> end) override {
+    search.note_order_end(id, from, end);
+  }
   void sources_changed(const Id& id) override { roots.publishers().update(id); }
   wire::Position position_of(const Id& id, const recovery::KeptBatch& batch) const override {
     return publisher.position_of(id, batch);

@@ -22,6 +22,7 @@ struct GroupRecord {
   std::string subjects = {};          // a pattern whose messages the log stores too
   std::uint64_t bytes_max = 0;        // the log's retention
   MonoTime created_at = {};
+  bool waits_for_nobody = false;
 };
 
 enum class SendKind : std::uint8_t { publish, to_one, request, request_to_all };

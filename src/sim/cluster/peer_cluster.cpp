@@ -306,6 +306,7 @@ NodeIndex PeerCluster::root_of(const Id& group) const {
 boost::system::error_code PeerCluster::create(NodeIndex node, const std::string& name,
                                               const GroupRecord& group) {
   CreateOptions options{.mode = group.mode, .retention = {.bytes = group.bytes_max}};
+  if (group.waits_for_nobody) options.flow = FlowPolicy::drop;
   options.access.join.everybody = group.admitted.empty();
   for (const NodeIndex admitted : group.admitted)
     options.access.join.peers.push_back(node::to_key(simulation_.id(admitted)));

@@ -58,6 +58,32 @@ TEST_F(Restarts, ARootThatCrashesRepeatedlyCausesNoWarning) {
   }
 }
 
+TEST_F(Restarts, AnOrderedGroupWarnsOfItsRootsFailureOnlyIfThatHasPublished) {
+  for (const NodeIndex peers : {2U, 8U, 39U}) {
+    for (const bool crashes : {false, true}) {
+      for (const bool has_published : {false, true}) {
+        SCOPED_TRACE(testing::Message() << peers + 1 << " peers, crashes " << crashes
+                                        << ", has published " << has_published);
+        start(peers);
+        const NodeIndex root = add_root(PeerCluster::id_of("news"));
+        ASSERT_FALSE(cluster->create(0, "news", {GroupMode::ordered}));
+        const VirtualSubscriber& subscriber = join(peers - 1, "news");
+        publish_for(1s, has_published ? root : 0, "news");
+        if (crashes) {
+          cluster->kill_and_reset(root);
+        } else {
+          cluster->pause(root, 8s);
+        }
+        publish_for(15s, 0, "news");
+        cluster->run_for(60s);
+        expect_all_in_order(subscriber);
+        EXPECT_EQ(subscriber.record().losses.size(), has_published ? 1U : 0U);
+        TearDown();
+      }
+    }
+  }
+}
+
 TEST_F(Restarts, AnOrderedGroupKeepsItsBacklogWhenItsRootGoesAgain) {
   using Members = std::set<NodeIndex>;
   for (const auto& [how, admitted] : {std::pair(FaultKind::kill, Members{}),

@@ -125,9 +125,10 @@ bool Cursors::admits(Follower& follower, const wire::Multicast& multicast) {
 
 void Cursors::pass_to_pattern(std::span<Follower> followers, const delivery::Recipient& recipient,
                               const wire::Multicast& multicast) {
-  const auto [batch, lost] =
+  const auto [batch, lost, is_unpaced] =
       interest_.receive(multicast.id, {multicast.body, multicast.count}, recipient,
                         multicast.chain.delayed ? Arrival::recovered : Arrival::live);
+  if (is_unpaced) flow_.stop_pacing(multicast.group);
   const Run run = decoder_.to_run(recipient.creator, multicast.id, batch);
   for (Follower& follower : followers) {
     const bool is_due = !follower.resuming || admits(follower, multicast);
@@ -279,10 +280,10 @@ void Cursors::give_replayed(JoinedGroup& group, Follower& follower, Resumption::
   }
   const wire::Multicast& batch = *step.message;
   if (const delivery::Recipient* pattern = follower.resuming->pattern) {
-    const auto [allowed, lost] =
+    const delivery::Parts::Received allowed =
         interest_.receive(batch.id, {batch.body, batch.count}, *pattern, Arrival::replayed);
-    return give_to_pattern(follower, decoder_.to_run(pattern->creator, batch.id, allowed), lost,
-                           mark);
+    return give_to_pattern(follower, decoder_.to_run(pattern->creator, batch.id, allowed.batch),
+                           allowed.lost, mark);
   }
   if (batch.stored) return;  // The subscriber reads it from the log.
   Message run;

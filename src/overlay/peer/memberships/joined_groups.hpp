@@ -36,6 +36,8 @@ struct JoinedGroup {
   bool counted = false;  // It was advertised as needing positions.
   std::unique_ptr<RouteInlet> route;
   MonoTime burst_until = MonoTime::min();  // All queues may overshoot, for recovered messages.
+  // Until then, a pattern delays no publisher, because it gets a group that waits for nobody.
+  MonoTime unpaced_until = MonoTime::min();
   std::uint64_t head_start = 0;
   std::vector<Follower> subscriptions;
   std::vector<GroupObserver*> observers;  // Only a pattern's tree has any.

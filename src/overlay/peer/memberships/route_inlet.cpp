@@ -63,6 +63,10 @@ void RouteInlet::meter_losses() {
   was_watched_ = is_watched;
 }
 
+bool RouteInlet::is_paced(const Follower& follower) const {
+  return follower.lag.paced() && memberships_.host().now() >= unpaced_until_;
+}
+
 // The route has no room while publishers wait for any of its subscribers.
 channel::Receiver::Room RouteInlet::room() {
   channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true, .drops = drops_};
@@ -74,8 +78,8 @@ channel::Receiver::Room RouteInlet::room() {
     if (has_room_in_order && !follower.lag.limiting()) continue;
     const QueueSample sample = follower.subscription().sample();
     memberships_.flow().review_lag(follower, sample, memberships_.host().now());
-    follower.subscription().set_paced(follower.lag.paced());
-    if (!follower.lag.limiting()) continue;
+    follower.subscription().set_paced(is_paced(follower));
+    if (!follower.lag.limiting() || !is_paced(follower)) continue;
     room.messages = 0;
     if (sample.excess >= route_excess_max) room.overshoots = false;
   }
@@ -84,8 +88,9 @@ channel::Receiver::Room RouteInlet::room() {
 }
 
 void RouteInlet::add(const channel::Receiver::Share& share) {
-  const auto [batch, lost] =
+  const auto [batch, lost, is_unpaced] =
       interest_.receive(share.publisher, share.batch, recipient_, delivery::Parts::Arrival::live);
+  if (is_unpaced) unpaced_until_ = memberships_.flow().end_of_unpaced_time();
   if (lost) report({*lost, true, LossCause::not_subscribed});
   if (batch.count == 0) return;
   received_ += batch.count;
@@ -100,7 +105,7 @@ void RouteInlet::add(const channel::Receiver::Share& share) {
   for (Follower& follower : followers_) {
     detail::ArrivalOrder* const order = follower.order;
     if (!follower.takes_route || !order) continue;
-    const bool overflows = !follower.lag.paced() && order->excess() != 0;
+    const bool overflows = !is_paced(follower) && order->excess() != 0;
     if (overflows || order->has_overflowed()) {
       const std::uint64_t discarded = order->overflow();
       follower.subscription().drop(discarded + batch.count);

@@ -49,14 +49,16 @@ class RouteInlet final : private channel::Receiver::Member {
 
   void meter_losses();
   bool has_full_order() const;
+  bool is_paced(const Follower& follower) const;
 
   // The followers whose messages wait in an ArrivalOrder, with their tags. While there are no
   // others and these have room, a delivery touches neither the followers nor their queues.
   boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> orders_;
-  bool has_queues_ = false;   // Some follower takes the messages in its own queue instead.
-  bool drops_ = false;        // All subscribers of the route have the policy `drop`.
-  bool was_full_ = false;     // The latest call of room() has offered none.
-  bool was_watched_ = false;  // A traffic meter existed at that call.
+  bool has_queues_ = false;  // Some follower takes the messages in its own queue instead.
+  bool drops_ = false;       // All subscribers of the route have the policy `drop`.
+  MonoTime unpaced_until_ = MonoTime::min();  // As in JoinedGroup.
+  bool was_full_ = false;                     // The latest call of room() has offered none.
+  bool was_watched_ = false;                  // A traffic meter existed at that call.
   std::uint64_t received_ = 0;
   delivery::Parts& interest_;
   const delivery::Recipient recipient_;

@@ -13,8 +13,9 @@ void SubscriberFlow::review(const Id& id) {
   const auto position = groups_.find(id);
   if (position == groups_.end()) return;
   // A group can be created so that publishers wait for no subscriber, whatever its own policy.
-  const bool ignored = scribe_.ignores_subscribers(id);
   const MonoTime now = host_.now();
+  const bool is_unpaced = now < position->second.unpaced_until;
+  const bool ignored = is_unpaced || scribe_.ignores_subscribers(id);
   bool full = false;
   bool lagging = false;
   bool any_drops = false;
@@ -33,7 +34,7 @@ void SubscriberFlow::review(const Id& id) {
     if (lag.limiting() || (lag.paced() && follower.is_starting())) full = true;
     if (lag.lagging()) lagging = true;
   });
-  scribe_.set_subscribers_full(id, full);
+  scribe_.set_subscribers_full(id, full && !is_unpaced);
   scribe_.set_subscribers_drop(id, any_drops && !any_waits);
   if (!full && !lagging) return;
   // One timer serves all groups. It is running whenever the set is not empty.

@@ -22,6 +22,9 @@ class SubscriberFlow {
 
   // Tells Scribe whether publishers must wait, and looks again soon while that may change.
   void review(const Id& id);
+  // A pattern's tree has brought a message whose group waits for no subscriber.
+  void stop_pacing(const Id& id) { groups_.at(id).unpaced_until = end_of_unpaced_time(); }
+  MonoTime end_of_unpaced_time() const { return host_.now() + limits_.flow.recovery_time; }
   // Decides whether publishers wait for the subscriber, and logs a change.
   void review_lag(Follower& follower, const QueueSample& sample, MonoTime now);
   // Tells the traffic meter if the subscriber is slow, or has lost messages since the last call.

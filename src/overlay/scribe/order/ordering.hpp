@@ -38,6 +38,7 @@ class Tree;
 enum class Succession : std::uint8_t {
   handover,      // there are none, unless a higher epoch is known
   rival_unused,  // there are none
+  whole,         // none of them was acknowledged
   uncertain,     // there may be some, so members get a gap after that position
 };
 

@@ -39,15 +39,16 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   const std::uint64_t highest =
       std::max({known_epoch, stream.position().epoch, order.highest.epoch, closed.epoch});
+  const bool is_failover = succession == Succession::uncertain || succession == Succession::whole;
   // Not where another order is known of: its messages would be passed over without a word.
-  const auto handed = closed && closed.epoch == highest && succession != Succession::uncertain
+  const auto handed = closed && closed.epoch == highest && !is_failover
                           ? epoch_after(highest, self.id, self.incarnation)
                           : std::nullopt;
   const std::uint64_t epoch = handed ? *handed : epoch_above(highest, self.id, self.incarnation);
   std::vector<OrderStream::Step> steps;
-  const bool exact = handed || (closed && succession == Succession::rival_unused);
-  const bool continues =
-      exact || (succession == Succession::uncertain && closed > stream.position());
+  const bool exact = handed || (closed && succession == Succession::rival_unused) ||
+                     (succession == Succession::whole && closed.epoch == highest);
+  const bool continues = exact || (is_failover && closed > stream.position());
   if (!continues) {
     while (stream.hole()) stream.give_up(core_.now(), steps);
   }

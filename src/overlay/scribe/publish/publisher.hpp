@@ -93,6 +93,8 @@ class Publisher final : public direct::TreePublishes {
   std::uint64_t kept_beyond(const Id& group, const wire::Position& end) const;
   void resend_beyond(const Id& group, const wire::Position& end,
                      const PublishCompletion& done = nullptr);
+  // See recovery::Host::acknowledged_until().
+  std::optional<wire::Position> acknowledged_until(const Id& group);
   bool is_resending() const { return resends_ && resends_->is_resending(); }
   // Whether publishes are being stored, or wait for their turn.
   bool has_queued() const noexcept { return lanes_.queued_bytes() != 0; }

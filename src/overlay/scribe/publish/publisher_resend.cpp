@@ -62,6 +62,15 @@ std::uint64_t Publisher::kept_beyond(const Id& group, const wire::Position& end)
   return resends_ ? resends_->kept_beyond(group, end) : 0;
 }
 
+// Messages that no root has acknowledged with a position, as with AckMode::none, may be missing.
+std::optional<wire::Position> Publisher::acknowledged_until(const Id& group) {
+  const std::optional<recovery::Mark> end = recovery_->source().answered_mark_of(group);
+  if (!end || end->index == 0) return wire::Position{};
+  const AckedPositions::Log* log = resends_ ? resends_->find_acked(group) : nullptr;
+  if (!log || log->runs.back().indexes.last != end->index || is_resending()) return std::nullopt;
+  return log->runs.back().last;
+}
+
 // Takes the group's sent publishes out of the table, so that they can follow the resent ones.
 // `recovered` is the last message that the root has. Placed publishes up to it stay in the table.
 std::list<PendingPublish> Publisher::recall_pending(const Id& group, const wire::Chain& recovered) {

@@ -22,6 +22,11 @@ class Host {
   virtual wire::Position position_of(const Id& group, const KeptBatch& batch) const = 0;
   // Returns the last position of an ordered group's failed root that this root has found.
   virtual wire::Position recovered(const Id& group) const = 0;
+  // Returns a position up to which an ordered group has all that this node has published, except
+  // for the publishes that it still retries. Returns nothing if it cannot tell.
+  virtual std::optional<wire::Position> acknowledged_until(const Id& group) = 0;
+  // A publisher has answered an OrderEnd.
+  virtual void on_order_end(PeerRef from, const Id& group, std::optional<wire::Position> end) = 0;
   // Publishes again what an ordered group's failed root had acknowledged after `end`.
   virtual void resend_beyond(const Id& group, const wire::Position& end) = 0;
   // Tells the member's subscribers of `count` lost messages. A count of 0 means that it is unknown.

@@ -145,8 +145,14 @@ struct Ping {
   bool is_answer = false;
 };
 
-using Record =
-    std::variant<Fetch, Page, Survey, SurveyReply, LedgerRequest, LedgerCopy, Reminder, Ping>;
+// The successor of an ordered group's failed root asks how far that root had acknowledged.
+struct OrderEnd {
+  bool is_answer = false;
+  std::optional<wire::Position> position = {};  // See Host::acknowledged_until().
+};
+
+using Record = std::variant<Fetch, Page, Survey, SurveyReply, LedgerRequest, LedgerCopy, Reminder,
+                            Ping, OrderEnd>;
 
 Buffer encode(const Record& record);
 // Returns nothing if the bytes are malformed, or a batch is larger than `body_max`. In a returned

@@ -32,6 +32,10 @@ void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
     if (!reminder->is_answer) return;  // on_publisher_record() has handled it.
     source_.on_reminded(from, data.group);
     context_.host.resend_beyond(data.group, reminder->recovered);
+  } else if (const auto* end = std::get_if<recovery::OrderEnd>(&record)) {
+    if (end->is_answer) return context_.host.on_order_end(from, data.group, end->position);
+    const recovery::OrderEnd answer{true, context_.host.acknowledged_until(data.group)};
+    context_.send(from, {.group = data.group, .body = recovery::encode(answer), .urgent = true});
   } else if (std::holds_alternative<recovery::LedgerRequest>(record)) {
     ledgers_.send_copy(from, data.group);
   } else if (const auto* copy = std::get_if<recovery::LedgerCopy>(&record)) {

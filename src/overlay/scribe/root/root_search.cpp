@@ -7,6 +7,7 @@
 #include "base/assert.hpp"
 #include "base/find.hpp"
 #include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/recovery/records.hpp"
 #include "overlay/scribe/root/replica_placement.hpp"
 
 namespace canopy::scribe {
@@ -184,6 +185,30 @@ bool RootSearch::go_on(const Id& id, const RootRecord* record) {
 void RootSearch::prolong(const Id& id) {
   searches_.at(id).paused = true;
   core_.start_timer(timers_, id, core_.now() + core_.config.root_search_timeout / 4);
+}
+
+bool RootSearch::awaits_order_ends(const Id& id, const wire::Peers& publishers) {
+  Search& search = searches_.at(id);
+  const auto is_missing = [&](PeerRef peer) {
+    return peer != core_.self && !search.order_ends.contains(peer);
+  };
+  if (search.publishers_asked_at == never) {
+    search.publishers_asked_at = core_.now();
+    const wire::RecoveryData question{
+        .group = id, .body = recovery::encode(recovery::OrderEnd{}), .urgent = true};
+    for (const PeerRef peer : publishers)
+      if (is_missing(peer) && !core_.pastry.suspected(peer)) core_.send(peer, question);
+  }
+  const Duration patience = core_.answer_time(core_.config.heartbeat_interval / 4);
+  return core_.now() < search.publishers_asked_at + patience &&
+         std::ranges::any_of(publishers, is_missing);
+}
+
+void RootSearch::note_order_end(const Id& id, PeerRef publisher,
+                                std::optional<wire::Position> end) {
+  const auto found = searches_.find(id);
+  if (found != searches_.end() && found->second.publishers_asked_at != never)
+    found->second.order_ends[publisher] = end;
 }
 
 std::vector<Id> RootSearch::all() const {

@@ -39,6 +39,10 @@ class RootSearch {
     bool overdue = false;  // A timeout has passed in this round without all answers.
     bool wide = false;     // Rounds ask the whole leaf set, and not only the holders.
     PeerRef lost_root;     // The root of the tree that this node was in.
+
+    // In an ordered group, the publishers say how far the failed root had acknowledged.
+    MonoTime publishers_asked_at = never;
+    std::map<PeerRef, std::optional<wire::Position>> order_ends;
   };
 
   // All searches together hold as many messages as this number of groups may hold each.
@@ -66,6 +70,9 @@ class RootSearch {
   void forget_answers(const Id& id) { searches_.at(id).best.reset(); }
   // Continues a search that would be over, after a pause.
   void prolong(const Id& id);
+  // Asks the publishers once. Returns whether it is worth waiting for more of their answers.
+  bool awaits_order_ends(const Id& id, const wire::Peers& publishers);
+  void note_order_end(const Id& id, PeerRef publisher, std::optional<wire::Position> end);
   // Returns the updated search, or null if the reply was not expected.
   const Search* on_reply(PeerRef from, const wire::RootStateReply& reply);
   // Returns the searches that were waiting only for this peer.

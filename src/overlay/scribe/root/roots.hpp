@@ -64,6 +64,7 @@ class Roots {
     virtual std::uint64_t kept_beyond(const Id& id, const wire::Position& end) const = 0;
     virtual void resend_beyond(const Id& id, const wire::Position& end) = 0;
     virtual bool is_resending() const = 0;
+    virtual std::optional<wire::Position> acknowledged_until(const Id& id) = 0;
   };
 
   Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering, Tracking& tracking,
@@ -214,9 +215,10 @@ class Roots {
   void give_up_search(const Id& id, Duration retry, Service service);
   void finish_search(const Id& id);
   void serve_what_was_found(const Id& id, const Search& search);
-  void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
+  void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {},
+             const Search* search = nullptr);
   void assume_root_role(RootRecord& record, bool is_failover);
-  void recover_order(const Id& id, RootRecord& record);
+  void recover_order(const Id& id, RootRecord& record, const Search* search);
   void await_claims(RootRecord& record);
   void expect_strays(Group& group);
   static bool may_lose_orphans(const RootRecord& record);
@@ -253,6 +255,7 @@ class Roots {
   bool postpone_takeover(const Id& id);
   bool expects_replacement(const Id& id, const RootRecord& record, const Search& search) const;
   bool awaits_end_of_order(const Id& id, const Search& search);
+  bool is_order_whole(const RootRecord& record, const Search& search, const wire::Position& end);
   bool was_replaced(const RootRecord& record, const ReignEnd& end) const;
   void succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs);
   void withdraw_epoch(const Id& id, const RootRecord& record);

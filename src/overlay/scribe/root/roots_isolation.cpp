@@ -6,6 +6,7 @@
 // messages again. A node that already was the root continues after the messages of its replacement.
 #include <algorithm>
 
+#include "overlay/scribe/recovery/records.hpp"
 #include "overlay/scribe/root/roots.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 
@@ -151,6 +152,7 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   const RootRecord* record = registry_.find(id);
   const bool root_has_left = record && record->is_rootless() && core_.pastry.has_left(record->root);
   if (root_has_left || core_.pastry.leaf_set().empty()) return false;
+  const bool awaits_publishers = search_.awaits_order_ends(id, state_found(id, search).publishers);
   const Group* group = table_.find(id);
   const bool knows_end = group && Ordering::recoverable(*group).end;
   const Duration heartbeat = core_.config.heartbeat_interval;
@@ -159,7 +161,25 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   const MonoTime orphaned_at =
       std::max(failures().isolation.last_eviction_at(), core_.ring_changes.quiet_since());
   const MonoTime rejoined_at = std::max(orphans_until(), orphaned_at + wait);
-  return core_.now() < std::min(search.started + longest, rejoined_at);
+  return awaits_publishers || core_.now() < std::min(search.started + longest, rejoined_at);
+}
+
+// Whether every publisher of the failed root has confirmed that nothing of its own lies beyond
+// `end`. Members then need no warning.
+bool Roots::is_order_whole(const RootRecord& record, const Search& search,
+                           const wire::Position& end) {
+  const wire::GroupState& state = record.state;
+  const bool lists_all = record.listed_since != never && state.epoch == end.epoch &&
+                         state.ended.empty() &&
+                         record.gap_at < core_.now() - recovery::ledger_lifetime(core_.config);
+  if (!lists_all || search.publishers_asked_at == never || is_cut_off()) return false;
+  return std::ranges::all_of(state.publishers, [&](PeerRef publisher) {
+    const auto answer = search.order_ends.find(publisher);
+    std::optional<wire::Position> own;
+    if (publisher == core_.self) own = publishes_.acknowledged_until(state.group);
+    if (answer != search.order_ends.end()) own = answer->second;
+    return own && *own <= end;
+  });
 }
 
 // --- A root that was replaced ---

@@ -279,7 +279,7 @@ void Roots::serve_what_was_found(const Id& id, const Search& search) {
   }
   if (record) {
     record->offer_pending = false;
-    serve(id, *record, Start::takeover);
+    serve(id, *record, Start::takeover, {}, &search);
     if (!search.best && record->root == lost_root) record->replaced_root = lost_root;
   } else if (is_wanted && must_be_created_first(core_, *group)) {
     ++core_.counters.changes_denied;
@@ -317,7 +317,8 @@ void Roots::expect_strays(Group& group) {
 
 // Every root begins here. `end` is empty unless an old root has said where its messages ended. This
 // node does not become the root if the group is deleted, or if its table of groups is full.
-void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end) {
+void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end,
+                  const Search* search) {
   const Group* other = table_.find(id);
   const bool conflicts = other && *other->name() != record.state.name;
   if (other && !conflicts) learn_from_tree(record.state, *other);
@@ -350,7 +351,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
 
   // Begin to number messages.
   if (!end && is_user_ordered(record.state)) {
-    recover_order(id, record);
+    recover_order(id, record, search);
   } else if (start != Start::founding || record.state.mode == wire::GroupMode::ordered) {
     begin_epoch(id, record, end.closed,
                 start == Start::merge ? Succession::uncertain : Succession::handover);
@@ -400,14 +401,15 @@ bool Roots::may_lose_orphans(const RootRecord& record) {
 }
 
 // Whatever a member has received keeps its position. Publishers resend the rest.
-void Roots::recover_order(const Id& id, RootRecord& record) {
+void Roots::recover_order(const Id& id, RootRecord& record, const Search* search) {
   Group& group = *table_.find(id);
   const wire::AccessRef& list = record.state.access;
   const bool is_open = grant_of(list, wire::Right::publish).everybody && !restricts_joining(list);
   const auto [end, source] =
       Ordering::recoverable(group, is_open ? UINT64_MAX : record.state.epoch);
   if (source) record.predecessor = source;
-  begin_epoch(id, record, end, Succession::uncertain);
+  const bool is_whole = search && is_order_whole(record, *search, end);
+  begin_epoch(id, record, end, is_whole ? Succession::whole : Succession::uncertain);
   record.state.recovered = end;
   if (is_cut_off())
     group.order->scope = group.is_member() ? EpochScope::isolated : EpochScope::provisional;

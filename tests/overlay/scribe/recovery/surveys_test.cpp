@@ -70,6 +70,8 @@ class SurveysTest : public testing::Test, private Host {
   void loop_back(const wire::RecoveryData&) override {}
   const wire::Publish* oldest_pending(const Id&) override { return nullptr; }
   std::uint64_t answered_index(const Id&, wire::Chain end) override { return end.index; }
+  std::optional<wire::Position> acknowledged_until(const Id&) override { return {}; }
+  void on_order_end(PeerRef, const Id&, std::optional<wire::Position>) override {}
   void sources_changed(const Id&) override {}
   wire::Position position_of(const Id&, const KeptBatch&) const override { return {}; }
   wire::Position recovered(const Id&) const override { return {}; }
