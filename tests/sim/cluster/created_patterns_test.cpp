@@ -57,13 +57,14 @@ TEST_F(CreatedPatterns, DoNotDelayAGroupThatWaitsForNobody) {
   const std::string name = create_groups(1, {.waits_for_nobody = true}).front();
   const VirtualSubscriber& member = join(2, name);
   VirtualSubscriber& stuck =
-      join(home, "a.>", {.queue_messages_max = 10, .flow = FlowPolicy::wait});
+      join(home, "a.>", {.queue_messages_max = 10, .flow = FlowPolicy::automatic});
   stuck.stall(30s);
   for (int step = 0; step < 1000; ++step, cluster->run_for(10ms))
     cluster->send(1, {name}, {.bytes = 20'000});
   cluster->run_for(1s);
   EXPECT_TRUE(all_acknowledged());
   EXPECT_EQ(numbers(member).size(), sent().size());
+  for (const SentRecord& message : sent()) ASSERT_LT(message.completed_at, message.sent_at + 100ms);
   cluster->run_for(30s);
   EXPECT_FALSE(stuck.record().losses.empty());
 }

@@ -70,7 +70,11 @@ TEST_P(ManyNames, RepeatedFetchesDoNotFillASlowLink) {
   options.names = 200;
   options.rate_mbit = 4;
   options.seconds = 50;
-  EXPECT_GE(run_without_loss(options).share, 0.49);
+  // The share depends on which groups have the cut-off peer as their root.
+  double shares = 0;
+  for (options.seed = 1; options.seed <= 3; ++options.seed)
+    shares += run_without_loss(options).share;
+  EXPECT_GE(shares / 3, 0.5);
 }
 
 TEST_P(ManyNames, CatchingUpMayTakeLongerThanTheOutage) {
