@@ -40,7 +40,7 @@ bool may_repeat(const Combination& run) {
 bool may_report(const Combination& run) {
   if (run.subscriber == Subscriber::durable || is_unnoticeable(run)) return false;
   if (may_lose(run) || run.shares_work()) return true;
-  if (run.subscriber == Subscriber::ordered && run.hits_root()) return true;
+  if (run.subscriber == Subscriber::ordered && run.hits_root()) return run.target != Target::root;
   if (run.subscriber == Subscriber::no_positions && is_death(run) && run.hits_root()) return true;
   return is_death(run) && run.target == Target::publisher;
 }
