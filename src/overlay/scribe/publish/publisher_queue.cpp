@@ -76,13 +76,12 @@ void Publisher::send_queued(const Id& group) {
 
 // Returns the way of the lane's oldest publish. If that is `direct`, the publish has been sent.
 DirectOutlet::Way Publisher::send_on_path(const Id& group, Lane& lane) {
-  using Way = DirectOutlet::Way;
   if (outlet().is_eager() && !core_.departing)
     outlet().ask_for_path(lane.queued.front(), roots_known_.use(group));
-  const Way way = outlet().way_of(lane.queued.front());
-  lane.waits_for_path = way == Way::wait;
-  if (way != Way::direct) return way;
-  if (!host_is_ready(lane)) return Way::wait;
+  const DirectOutlet::Way way = outlet().way_of(lane.queued.front());
+  lane.waits_for_path = way == DirectOutlet::Way::wait;
+  if (way != DirectOutlet::Way::direct) return way;
+  if (!host_is_ready(lane)) return DirectOutlet::Way::wait;
   outlet().send(lanes_.take_batch(lane));
   return way;
 }
