@@ -21,7 +21,9 @@ struct CursorMark {
   static constexpr std::uint64_t only_time = 0;  // The event only advances the cursor's time.
   static constexpr std::uint64_t not_kept = 1;   // No publisher can resend the message.
   static constexpr std::uint64_t begins = 2;     // The subscription is owed nothing earlier.
-  static constexpr std::uint64_t first_stream = 3;
+  // Until the time in `index`, publishers may yet report that they had not known the pattern.
+  static constexpr std::uint64_t unknown_until = 3;
+  static constexpr std::uint64_t first_stream = 4;
 
   std::uint64_t stream = only_time;  // The hash of the stream's id, or one of the values above.
   std::uint64_t index = 0;           // The index of the event's last message in that stream.

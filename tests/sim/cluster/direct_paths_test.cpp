@@ -296,6 +296,25 @@ TEST_F(DirectPaths, TheLastMessageIsFoundDuringAndAfterThePath) {
   }
 }
 
+TEST_F(DirectPaths, ARootThatHasJustRestartedGivesNoReplacedMessage) {
+  for (const bool crashes : {false, true}) {
+    SCOPED_TRACE(crashes);
+    start(4);
+    root = add_root(PeerCluster::id_of("a"));
+    join(0, "a");
+    for (const NodeIndex node : {root, 2U, 1U}) publish_for(1s, node, "a");
+    crashes ? cluster->kill_and_reset(root) : cluster->stop(root);
+    run_until([&] { return cluster->simulation().state(root) != NodeState::running; });
+    cluster->run_for(3s);
+    cluster->restart(root);
+    run_until([&] { return cluster->serves(root); });
+    const auto& late = join(3, "a", {.last = true});
+    cluster->run_for(5s);
+    EXPECT_EQ(numbers(late), std::vector{sent().size() - 1});
+    TearDown();
+  }
+}
+
 TEST_F(DirectPaths, TheLastMessageSurvivesThePublisher) {
   for (config.seed = 1; config.seed <= 24; ++config.seed) {
     SCOPED_TRACE(config.seed);

@@ -171,6 +171,19 @@ TEST_F(Resuming, APatternGetsWhatItsPeerIsStoringWhenItStops) {
   expect_only_delayed(pattern);
 }
 
+TEST_F(Resuming, APatternThatBeganInAnotherPeersOutageLosesNothing) {
+  start(4);
+  cluster->kill(3);
+  cluster->run_for(8s);
+  VirtualSubscriber& pattern = join(1, "news.*", {.resumes = true});
+  publish_for(1s, 0, "news.x");
+  pattern.leave();
+  publish_for(1s, 0, "news.x");
+  pattern.resume(2);
+  cluster->run_for(10s);
+  expect_all_in_order(pattern);
+}
+
 TEST_F(Resuming, AGroupIsCreatedWhileItsSubscriberIsAway) {
   for (const GroupMode mode : {GroupMode::ordered, GroupMode::durable}) {
     SCOPED_TRACE(testing::Message() << "mode " << static_cast<int>(mode));

@@ -211,11 +211,14 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         owner_.memberships_.cursors().begin(tree_, followers_.back(), /*can_resume=*/true);
     if (resumes) {
       resume(followers_.back());
-    } else if (owner_.interest_.may_be_unknown()) {
-      followers_.back().current_from =
-          host.wall_now() +
-          std::chrono::duration_cast<WallClock::duration>(owner_.scribe_.config().outage_max());
+    } else if (followers_.back().takes_marks && owner_.interest_.may_be_unknown()) {
+      // A publisher's report would not follow the subscriber to another peer, so its cursor has it.
+      const WallTime now = host.wall_now();
+      const WallTime until = now + std::chrono::duration_cast<WallClock::duration>(
+                                       owner_.scribe_.config().outage_max());
       state->first_mark.is_current = false;
+      state->skip_to({}, {wire::CursorMark::unknown_until,
+                          static_cast<std::uint64_t>(until.time_since_epoch().count()), now, true});
     }
     state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
       if (const auto entry = self.lock()) entry->remove(ended.lock());
@@ -232,8 +235,12 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     // The subscriber may have lost its peer this much later than its cursor says.
     const Duration uncertainty =
         Cursors::idle_mark_interval + 5 * owner_.scribe_.config().heartbeat_interval;
+    const wire::Cursor& cursor = resuming.absence->cursor;
+    const bool may_be_unknown =
+        cursor.index_in(wire::CursorMark::unknown_until) >
+        static_cast<std::uint64_t>(cursor.current_at().time_since_epoch().count());
     resuming.was_passed_by =
-        missed_at_ > resuming.absence->current_at ||
+        may_be_unknown || missed_at_ > resuming.absence->current_at ||
         !owner_.interest_.has_tree_since(name_, resuming.absence->current_at, uncertainty);
   }
 

@@ -71,9 +71,6 @@ class Follower {
 
   bool renews_last = false;  // a timer will call LastFinder::renew()
   bool takes_marks = false;  // for its subscriber's cursor
-  // Until then, publishers may still report that they had not known its pattern. Such a report
-  // would not follow the subscriber to another peer.
-  WallTime current_from = {};
   std::unique_ptr<Resuming> resuming;
 
   // Whether its subscriber has chosen the policy `drop`. A log's reader always has it in `lag`.
@@ -82,7 +79,7 @@ class Follower {
   // Adapts the mark of an event to this subscription.
   wire::CursorMark own(wire::CursorMark mark) const {
     if (!takes_marks) return {};
-    if (is_catching_up() || mark.time < current_from) mark.is_current = false;
+    if (is_catching_up()) mark.is_current = false;
     return mark;
   }
 

@@ -42,7 +42,11 @@ void Receiving::follow(Group& group, const Id& id, const wire::PathList& list) {
   }
   if (group.local.state() != LocalMember::State::entered) return;
   // A path has come and gone unseen, or the root has changed.
-  if (starts != list.starts) node_.recovery->receiver().suspect(group, id);
+  if (starts != list.starts) {
+    node_.recovery->receiver().suspect(group, id);
+    // A new root lists no path yet, so those who join it would ask no publisher.
+    deposit_last(id);
+  }
   tree_.complete_joins(id);
   finish_fetches();
 }

@@ -90,7 +90,7 @@ void LastMessages::deposit(const Group& group, std::uint64_t epoch, wire::LastRe
   const wire::Position stamp = message.stamp;
   table_.keep_last(table_.last, std::move(message));
   spread(group, id, stamp);
-  finish(id);
+  if (sure(id)) finish(id);
 }
 
 void LastMessages::doubt(const Group& group, const Id& id, std::uint64_t epoch) {
@@ -103,7 +103,10 @@ void LastMessages::doubt(const Group& group, const Id& id, std::uint64_t epoch) 
 
 // Whether what is here is the last one.
 bool LastMessages::sure(const Id& id) const {
-  return table_.last.find(id) && !(state_ && state_->fetches.contains(id));
+  const Group* group = table_.find(id);
+  const bool awaits_deposits =
+      group && group->serves_as_root() && core_.now() < group->deposits_until;
+  return table_.last.find(id) && !awaits_deposits && !(state_ && state_->fetches.contains(id));
 }
 
 LastMessages::State& LastMessages::state() { return get_or_make(state_); }
@@ -120,7 +123,8 @@ LastMessages::Search& LastMessages::search(const Group& group, const Id& id) {
         table_.last.newest(id) != wire::Position{} || state_->fetches.contains(id);
     const bool recovers = group.lost && group.lost->missing_until(now) != MonoTime{};
     const int intervals = later_elsewhere || recovers ? last_patience_intervals : 0;
-    look_at = std::min(search.deadline, now + intervals * core_.config.heartbeat_interval);
+    look_at = std::min(search.deadline, std::max(now + intervals * core_.config.heartbeat_interval,
+                                                 group.deposits_until));
     search.deadline = look_at;
   } else {
     ask_parent(group, id);
@@ -277,7 +281,7 @@ void LastMessages::on_reply_from_below(const Group& group, const wire::LastReply
   if (!possible(group, record, reply.stamp)) return refuse();
   table_.keep_last(table_.last, reply);
   spread(group, reply.group, reply.stamp);
-  finish(reply.group);
+  if (core_.now() >= group.deposits_until) finish(reply.group);
 }
 
 // Children are told that there is a later one.

@@ -15,6 +15,7 @@ class IsolationHistory {
   }
   // MonoTime::min() if there has been none since the last cut.
   MonoTime last_eviction_at() const { return last_eviction_at_; }
+  MonoTime previous_eviction_at() const { return previous_eviction_at_; }
 
   // Call it when a peer returns. Returns whether two leaves were evicted within the last two
   // heartbeats, which suggests a short cut. It then forgets them, so that each cut counts once.

@@ -428,9 +428,12 @@ wire::Position Roots::recovered(const Id& id) const {
 // wait. It starts to claim it up to 1.5 heartbeats after a failure. The claim then waits for
 // the old root to be evicted, which takes as long as it took here.
 void Roots::await_claims(RootRecord& record) {
-  if (record.state.mode == wire::GroupMode::best_effort && core_.events.expects_direct_paths() &&
-      !core_.pastry.leaf_set().empty())
-    record.claims_until = core_.now() + core_.answer_time(2 * core_.config.heartbeat_interval);
+  if (record.state.mode != wire::GroupMode::best_effort || !core_.events.expects_direct_paths() ||
+      core_.pastry.leaf_set().empty())
+    return;
+  record.claims_until = core_.now() + core_.answer_time(2 * core_.config.heartbeat_interval);
+  if (Group* group = table_.find(record.state.group); group && !record.state.publishers.empty())
+    group->deposits_until = record.claims_until;
 }
 
 // A replica may be older than the tree: it may have an earlier access list, mode or life.

@@ -135,6 +135,7 @@ class Group {
   MemberRecovery recovery;
   // Including the roots that have handed over to this one, and a time in which there was none.
   MonoTime root_since = never;
+  MonoTime deposits_until{};      // At a new root: members may yet bring a later last message.
   MonoTime listed_since = never;  // At the root: its ledger reaches back to this time.
   bool wants_pause() const noexcept {
     return (local.is_full || recovery.catching_up) && !orders.ignore_subscribers;
