@@ -17,8 +17,6 @@ namespace {
 // For how many heartbeat intervals after an isolation a node expects a missing root to turn up.
 constexpr int rejoin_heartbeats = 10;
 constexpr int rejoin_heartbeats_if_needed = 3;
-// The evictions that one partition causes lie within so many heartbeat intervals of a takeover.
-constexpr int partition_heartbeats = 4;
 
 bool has_user_order(const Group* group) {
   return group && group->order && is_user_group(*group->name());
@@ -175,11 +173,18 @@ bool Roots::is_order_whole(const RootRecord& record, const Search& search,
                          state.ended.empty() &&
                          record.gap_at < core_.now() - recovery::ledger_lifetime(core_.config);
   // A root that has failed with other peers may be going on beyond a partition.
-  const auto is_suspected = [this](const auto& leaf) { return core_.pastry.suspected(leaf.peer); };
-  const MonoTime lately =
-      core_.now() - core_.answer_time(partition_heartbeats * core_.config.heartbeat_interval);
-  const bool has_failed_alone = failures().isolation.previous_eviction_at() < lately &&
-                                std::ranges::none_of(core_.pastry.leaf_set().all(), is_suspected);
+  const IsolationHistory& evictions = failures().isolation;
+  const auto is_silent = [&](const auto& leaf) {
+    const auto silence = core_.pastry.proximity().silence(leaf.peer, core_.now());
+    return core_.pastry.suspected(leaf.peer) ||
+           (silence && core_.now() - *silence < evictions.last_eviction_at());
+  };
+  const MonoTime previous = evictions.previous_eviction_at();
+  const bool has_evicted_others =
+      previous != MonoTime::min() &&
+      previous + recovery::ledger_lifetime(core_.config) > evictions.last_eviction_at();
+  const bool has_failed_alone =
+      !has_evicted_others && std::ranges::none_of(core_.pastry.leaf_set().all(), is_silent);
   if (!lists_all || !has_failed_alone || search.publishers_asked_at == never || is_cut_off())
     return false;
   return std::ranges::all_of(state.publishers, [&](PeerRef publisher) {

@@ -489,11 +489,11 @@ TEST_P(OrderingTest, WhatALostSuccessorAcknowledgedIsTold) {
   expect_one_order();
 }
 
-TEST_P(OrderingTest, ARootThatDiesBeginsANewEpochAndTellsAGap) {
+TEST_P(OrderingTest, ARootThatHasPublishedAndDiesLeavesANewEpochAndAGap) {
   grow(30);
   const PeerRef publisher = outsider();
-  publish_for(1s, publisher);
   const PeerRef old = root();
+  publish_for(1s, old);
   net.kill(old);
   std::erase(joined, old);
   publish_for(6s, publisher);
