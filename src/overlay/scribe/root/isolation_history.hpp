@@ -3,6 +3,8 @@
 // Not thread-safe.
 #pragma once
 
+#include <algorithm>
+
 #include "base/time.hpp"
 
 namespace canopy::scribe {
@@ -15,7 +17,8 @@ class IsolationHistory {
   }
   // MonoTime::min() if there has been none since the last cut.
   MonoTime last_eviction_at() const { return last_eviction_at_; }
-  MonoTime previous_eviction_at() const { return previous_eviction_at_; }
+  // The eviction before the last one, or else the last cut.
+  MonoTime earlier_failure_at() const { return std::max(previous_eviction_at_, cut_at_); }
 
   // Call it when a peer returns. Returns whether two leaves were evicted within the last two
   // heartbeats, which suggests a short cut. It then forgets them, so that each cut counts once.
@@ -23,6 +26,7 @@ class IsolationHistory {
     if (previous_eviction_at_ <= now - cut_heartbeats * heartbeat) return false;
     last_eviction_at_ = MonoTime::min();
     previous_eviction_at_ = MonoTime::min();
+    cut_at_ = now;
     return true;
   }
 
@@ -44,6 +48,7 @@ class IsolationHistory {
 
   MonoTime last_eviction_at_ = MonoTime::min();
   MonoTime previous_eviction_at_ = MonoTime::min();
+  MonoTime cut_at_ = MonoTime::min();
   MonoTime ended_at_ = MonoTime::min();
 };
 

@@ -164,6 +164,21 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   return awaits_publishers || core_.now() < std::min(search.started + longest, rejoined_at);
 }
 
+// Whether this node has just seen one peer fail, and no other. A root that has failed with other
+// peers, or out of this node's sight, may be going on beyond a partition.
+bool Roots::has_seen_single_failure() {
+  const IsolationHistory& history = failures().isolation;
+  const MonoTime evicted_at = history.last_eviction_at();
+  const MonoTime failed_at = std::max(evicted_at, core_.ring_changes.quiet_since());
+  if (is_cut_off() || failed_at < core_.now() - core_.config.outage_max()) return false;
+  if (history.earlier_failure_at() > failed_at - recovery::ledger_lifetime(core_.config))
+    return false;
+  return std::ranges::none_of(core_.pastry.leaf_set().all(), [&](const auto& leaf) {
+    const auto silence = core_.pastry.proximity().silence(leaf.peer, core_.now());
+    return core_.pastry.suspected(leaf.peer) || (silence && core_.now() - *silence < evicted_at);
+  });
+}
+
 // Whether every publisher of the failed root has confirmed that nothing of its own lies beyond
 // `end`. Members then need no warning.
 bool Roots::is_order_whole(const RootRecord& record, const Search& search,
@@ -172,21 +187,7 @@ bool Roots::is_order_whole(const RootRecord& record, const Search& search,
   const bool lists_all = record.listed_since != never && state.epoch == end.epoch &&
                          state.ended.empty() &&
                          record.gap_at < core_.now() - recovery::ledger_lifetime(core_.config);
-  // A root that has failed with other peers may be going on beyond a partition.
-  const IsolationHistory& evictions = failures().isolation;
-  const auto is_silent = [&](const auto& leaf) {
-    const auto silence = core_.pastry.proximity().silence(leaf.peer, core_.now());
-    return core_.pastry.suspected(leaf.peer) ||
-           (silence && core_.now() - *silence < evictions.last_eviction_at());
-  };
-  const MonoTime previous = evictions.previous_eviction_at();
-  const bool has_evicted_others =
-      previous != MonoTime::min() &&
-      previous + recovery::ledger_lifetime(core_.config) > evictions.last_eviction_at();
-  const bool has_failed_alone =
-      !has_evicted_others && std::ranges::none_of(core_.pastry.leaf_set().all(), is_silent);
-  if (!lists_all || !has_failed_alone || search.publishers_asked_at == never || is_cut_off())
-    return false;
+  if (!lists_all || search.publishers_asked_at == never || !has_seen_single_failure()) return false;
   return std::ranges::all_of(state.publishers, [&](PeerRef publisher) {
     const auto answer = search.order_ends.find(publisher);
     std::optional<wire::Position> own;
