@@ -113,6 +113,17 @@ class GuaranteeChecker {
     });
   }
 
+  // failures.md: a restricted group needs a majority, and the smallest rings have four peers.
+  bool may_lack_majority(const SentRecord& sent) const {
+    const auto is_final = [&](const FaultRecord& fault) {
+      return (fault.kind == FaultKind::kill || fault.kind == FaultKind::stop) &&
+             !has(FaultKind::start, fault.from, sent.completed_at, fault.nodes.front());
+    };
+    return !group(sent.name).admitted.empty() &&
+           error_cause(sent.error) == ErrorCause::out_of_reach &&
+           std::ranges::count_if(history_.faults, is_final) >= 2;
+  }
+
   // --- Who is to get what ---
 
   const GroupRecord& group(const std::string& name) const {
@@ -306,9 +317,13 @@ class GuaranteeChecker {
       return has(FaultKind::kill, one->ended_at + Duration(1), one->ended_at + failure_aftermath,
                  stopped ? no_node : one->node);
     };
-    // A client's worker that may drop jobs can end before its daemon's report has reached it.
+    // A client's worker that may drop jobs can end before its daemon's report has reached it. If it
+    // ends during a cut, the daemon goes on taking jobs until it notices.
     const auto left_reports_unread = [&](const SubscriberRecord* one) {
-      return one->is_client && one->may_drop && one->ended_at != never && wants(*one, sent);
+      if (!one->is_client || !one->may_drop || one->ended_at == never) return false;
+      const bool is_unnoticed = has(FaultKind::cut, one->ended_at, one->ended_at, one->node) &&
+                                sent.sent_at < one->ended_at + dead_entry_time_max;
+      return wants(*one, sent) || (is_unnoticed && matches(*one, sent));
     };
     // failures.md: so are the jobs that a publisher's peer keeps for a worker that was away.
     const bool died_waiting =
@@ -498,6 +513,7 @@ class GuaranteeChecker {
     if (sent.completions == 0) return find(describe(sent) + " never completed");
     if (!sent.error || sent.error == errc::cancelled || !is_calm(sent)) return;
     if (is_for_log(sent) && lacks_storage(sent.sent_at, sent.completed_at)) return;
+    if (may_lack_majority(sent)) return;
     if (!sent.waits && sent.error == errc::no_member) return;
     // Nobody can tell whether a queue member took the message just before its peer stopped.
     const auto stopped_meanwhile = [&](const SubscriberRecord& one) {

@@ -69,12 +69,16 @@ class StreamChecker {
 
   // Whether the message is part of a best-effort stream whose publisher's daemon has not ended.
   bool is_in_live_stream(const SentRecord& sent) const {
+    return sent.kind == SendKind::publish && !sent.may_repeat && is_best_effort(sent.name) &&
+           !has_stream_ended(sent);
+  }
+
+  bool has_stream_ended(const SentRecord& sent) const {
     const auto ends_it = [&](const FaultRecord& fault) {
       return (fault.kind == FaultKind::kill || fault.kind == FaultKind::stop) &&
              fault.nodes.front() == sent.node && fault.until >= sent.sent_at;
     };
-    return sent.kind == SendKind::publish && !sent.may_repeat && is_best_effort(sent.name) &&
-           std::ranges::none_of(history_.faults, ends_it);
+    return std::ranges::any_of(history_.faults, ends_it);
   }
 
   bool is_owed(const SentRecord& sent) const {
@@ -181,8 +185,10 @@ class StreamChecker {
   void check_reports() {
     for (const LossRecord& loss : one_.losses) {
       const auto may_explain = [&](const SentRecord& sent) {
-        return sent.kind == SendKind::publish && matches(sent) && sent.sent_at <= loss.at &&
-               !is_in_live_stream(sent);
+        // A root cannot know whether a daemon that had sent only requests has published since.
+        const bool may_be_lost =
+            sent.kind == SendKind::publish ? !is_in_live_stream(sent) : has_stream_ended(sent);
+        return may_be_lost && matches(sent) && sent.sent_at <= loss.at;
       };
       if (std::ranges::any_of(history_.sent, may_explain)) continue;
       if (loss.count == 0 && loss.cause == LossCause::not_subscribed && may_be_overtaken(loss.at))

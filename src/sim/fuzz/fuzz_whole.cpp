@@ -328,6 +328,12 @@ class WholeRun : FuzzChoices {
   // A route to a small queue carries one queueful in each round trip, which a stream can exceed.
   // Jobs also wait for workers that are away.
   void await_backlog() {
+    // Such a job may be acknowledged already, and goes to another worker when its wait has ended.
+    const auto has_crashed_worker = [](const SubscriberRecord& one) {
+      return one.is_client && !one.queue_group.empty() && one.ended_at != never;
+    };
+    if (std::ranges::any_of(cluster_.history().subscribers, has_crashed_worker))
+      cluster_.run_for(25s);
     MonoTime progress_at;
     for (std::ptrdiff_t before = 0;; cluster_.run_for(2s)) {
       const auto open = std::ranges::count(cluster_.history().sent, 0U, &SentRecord::completions);

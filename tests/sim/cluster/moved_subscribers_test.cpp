@@ -65,6 +65,19 @@ TEST_F(MovedSubscribers, AMemberMissesNothingIfItsGroupGetsANewRootWhileItIsAway
   expect_all_in_order(subscriber);
 }
 
+TEST_F(MovedSubscribers, AMemberThatHasJoinedAtAPeerWithoutAMajorityCanResume) {
+  start(5);
+  cluster->cut({3, 4}, 20s);
+  cluster->run_for(12s);
+  VirtualSubscriber& subscriber = join(3, "news.x", {.resumes = true});
+  publish_for(2s, 4, "news.x");
+  subscriber.leave();
+  publish_for(1s, 4, "news.x");
+  move(subscriber, 4);
+  cluster->run_for(30s);
+  expect_all_in_order(subscriber);
+}
+
 TEST_F(MovedSubscribers, APatternThatWasUnknownForAMomentIsTold) {
   start(4);
   join(3, "news.x");

@@ -65,8 +65,10 @@ bool Cursors::begin(const Id& id, Follower& follower, bool can_resume) {
   }
   std::optional<wire::Cursor> cursor = wire::Cursor::decode(detail::cursor_in(options));
   const bool resumes = cursor && can_resume;
-  // A subscriber that has only a position is not current before it has read its loss report.
-  subscription.first_mark = mark_now(!resumes && !options.resume_after);
+  // A new subscriber lacks nothing, even if this peer is cut off. One that has only a position is
+  // not current before it has read its loss report.
+  subscription.first_mark = {.time = host_.wall_now(),
+                             .is_current = !resumes && !options.resume_after};
   if (!resumes) subscription.first_mark.stream = wire::CursorMark::begins;
   if (!options.cursor) subscription.keep_cursor();
   if (!resumes) return false;
@@ -83,6 +85,7 @@ bool Cursors::begin(const Id& id, Follower& follower, bool can_resume) {
   if (scribe_.history(id)) terms.order = Resumption::Order::since_creation;
   follower.resuming =
       std::make_unique<Resuming>(terms.absence, Resumption(scribe_.config(), terms, now));
+  follower.resuming->counts_losses = host_.ring_standing().rights_may_be_stale();
   Resumers* resumers = &resumers_.try_emplace(id, replay_bytes_).first->second;
   // Only a survey from now on counts for this subscriber, so the next review sends one.
   resumers->survey_at = MonoTime::min();
@@ -159,12 +162,12 @@ void Cursors::give_to_pattern(Follower& follower, const Run& run, std::optional<
 
 // Returns the count with which a loss in the tree is reported to this subscriber; 0 means unknown.
 // A subscriber that is catching up may still get the messages, or a count of its own. One that has
-// caught up without a loss is like any other from now on, so that it is not told twice.
+// caught up without a loss gets the member's counts from now on, so that it is not told twice.
 std::uint64_t Cursors::size_of_loss(Follower& follower, std::uint64_t count) {
   if (follower.reader || follower.takes_route) return 0;
   if (!follower.resuming || count == 0) return count;
-  if (follower.is_catching_up() || follower.resuming->has_counted) return 0;
-  follower.resuming.reset();
+  if (follower.is_catching_up() || follower.resuming->counts_losses) return 0;
+  follower.resuming->progress.leave_holes_to_member();
   return count;
 }
 
@@ -177,8 +180,9 @@ void Cursors::surveyed(const Id& id, const scribe::recovery::SurveyReply& reply)
   const MonoTime now = host_.now();
   for (const scribe::recovery::Mark& mark : reply.publishers.marks)
     resumers->replay.note_end(mark.stream, mark.index, scribe::recovery::time_of(mark.age_ms, now));
+  const bool is_cut_off = host_.ring_standing().rights_may_be_stale();
   group->for_each_follower([&](Follower& follower) {
-    if (follower.resuming) follower.resuming->progress.on_survey(reply, now);
+    if (follower.resuming) follower.resuming->progress.on_survey(reply, now, is_cut_off);
   });
   review_by(id, *resumers, now);
 }
@@ -274,7 +278,7 @@ void Cursors::give_replayed(JoinedGroup& group, Follower& follower, Resumption::
   mark.stream = step.stream;
   mark.index = step.index;
   if (!step.message) {
-    follower.resuming->has_counted = true;
+    follower.resuming->counts_losses = true;
     subscription.push(Lost{step.count, true, LossCause::not_subscribed}, {}, mark);
     return flow_.meter_losses(follower, step.count);
   }

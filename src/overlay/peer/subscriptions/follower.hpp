@@ -39,8 +39,10 @@ struct Resuming {
   scribe::recovery::Resumption progress;
   Report report = Report::undecided;
   const delivery::Recipient* pattern = nullptr;  // It is set if the subscription is to a pattern.
-  bool precedes_log = false;   // the group has become durable, and its log is read after the replay
-  bool has_counted = false;    // its replay has reported a loss, which the member may find too
+  bool precedes_log = false;  // the group has become durable, and its log is read after the replay
+  // The member's counts may not apply to it, because its replay has reported a loss already, or
+  // because this peer was cut off while the subscriber got messages elsewhere.
+  bool counts_losses = false;
   bool was_passed_by = false;  // publishers may have sent nothing for it for some time
 };
 

@@ -18,8 +18,8 @@ Resumption::Verdict Resumption::judge(const wire::Multicast& live) {
   if (live.chain.index <= place.index) return Verdict::drop;
   // A live batch is delivered only whole. One that overlaps the place goes through the Replay,
   // where take() cuts it.
-  const bool follows =
-      predecessor_of(live) <= place.index && live.chain.index - live.count >= place.index;
+  const bool has_hole = holes_ == Holes::fetched && predecessor_of(live) > place.index;
+  const bool follows = !has_hole && live.chain.index - live.count >= place.index;
   if (!follows) caught_up_at_ = never;
   if (is_catching_up()) return Verdict::hold;
   place = {live.chain.index, true};
@@ -27,11 +27,17 @@ Resumption::Verdict Resumption::judge(const wire::Multicast& live) {
 }
 
 // A new root learns of streams for some time, so later lists can still show that more is missing.
-void Resumption::on_survey(const SurveyReply& reply, MonoTime now) {
+void Resumption::on_survey(const SurveyReply& reply, MonoTime now, bool is_cut_off) {
+  if (holes_ == Holes::left_to_member) return;
   for (const Mark& mark : reply.publishers.marks)
     if (mark.index > place_in(mark.stream).index) caught_up_at_ = never;
-  if (coverage_ == Coverage::awaited && reply.publishers.is_final && reply.number >= terms_.survey)
-    coverage_ = covers_absence(reply.publishers, now) ? Coverage::complete : Coverage::incomplete;
+  if (coverage_ != Coverage::awaited || !reply.publishers.is_final || reply.number < terms_.survey)
+    return;
+  if (covers_absence(reply.publishers, now)) {
+    coverage_ = Coverage::complete;
+  } else if (!is_cut_off) {
+    coverage_ = Coverage::incomplete;
+  }
 }
 
 // The subscriber's former peer may have been missing messages for the length of an outage before it

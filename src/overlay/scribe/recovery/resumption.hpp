@@ -56,7 +56,10 @@ class Resumption {
 
   // Judges a live batch. One that is to be held must be added to the Replay.
   Verdict judge(const wire::Multicast& live);
-  void on_survey(const SurveyReply& reply, MonoTime now);
+  // If this node `is_cut_off`, a root with a better list may be on the other side.
+  void on_survey(const SurveyReply& reply, MonoTime now, bool is_cut_off = false);
+  // This node's member reports the losses from now on, so only repeats are left to be dropped.
+  void leave_holes_to_member() noexcept { holes_ = Holes::left_to_member; }
   // Returns nothing if the subscriber has caught up, or has to wait for a fetch or the survey.
   std::optional<Step> next(Replay& replay, MonoTime now);
 
@@ -68,6 +71,7 @@ class Resumption {
   bool ends_in_loss() const noexcept { return ends_in_loss_; }
 
  private:
+  enum class Holes : std::uint8_t { fetched, left_to_member };
   // How far the subscriber has got in one stream.
   struct Place {
     std::uint64_t index = 0;  // Every message up to this one is done with. It never decreases.
@@ -89,6 +93,7 @@ class Resumption {
   const MonoTime began_at_;
   std::map<StreamId, Place> places_;
   Coverage coverage_ = Coverage::awaited;
+  Holes holes_ = Holes::fetched;
   MonoTime caught_up_at_ = never;
   std::uint64_t accounted_ = 0;
   bool ends_in_loss_ = false;
