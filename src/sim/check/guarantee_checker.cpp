@@ -481,7 +481,8 @@ class GuaranteeChecker {
       const std::uint64_t position = received.position.sequence;
       if ((next != 0 && position != next) || (sent.stored_at != 0 && sent.stored_at != position) ||
           !agrees(one.name, received))
-        find(one, fmt::format("expected #{}, and got #{}, {}", next, position, describe(sent)));
+        find(one, fmt::format("expected #{}, and got #{}, {}, acknowledged as #{}", next, position,
+                              describe(sent), sent.stored_at));
       next = position + 1;
       if (sent.acknowledged() && sent.name == one.name &&
           std::exchange(latest[{sent.node, sent.client}], received.number) > received.number)

@@ -15,6 +15,8 @@ namespace {
 constexpr Duration promised_outage_max = std::chrono::seconds(20);
 // Failures that follow each other within this time count as one outage.
 constexpr Duration recovery_time_min = std::chrono::seconds(5);
+// Other peers have heard of a subscription within this time.
+constexpr Duration announcement_time = std::chrono::seconds(1);
 
 bool is_outage(const FaultRecord& fault) { return fault.kind > FaultKind::kill; }
 
@@ -87,10 +89,10 @@ class StreamChecker {
            (!group || group->admitted.empty()) && is_in_live_stream(sent);
   }
 
-  // A subscription that is made during an outage has no past.
-  bool has_joined_in_outage(const SubscriberRecord& subscriber) const {
+  // A subscription that is made during an outage, or at most `margin` before it, has no past.
+  bool has_joined_in_outage(const SubscriberRecord& subscriber, Duration margin = {}) const {
     return std::ranges::any_of(history_.faults, [&](const FaultRecord& fault) {
-      return fault.is_failure() && fault.from <= subscriber.joined_at &&
+      return fault.is_failure() && fault.from <= subscriber.joined_at + margin &&
              fault.until + failure_aftermath >= subscriber.asked_at;
     });
   }
@@ -103,7 +105,7 @@ class StreamChecker {
            !(history_.diverts_routes && std::ranges::any_of(history_.faults, is_outage));
   }
 
-  // failures.md: publishers may have sent messages only to a filter that began during an outage.
+  // failures.md: publishers may have missed a subscription that began around an outage.
   bool may_be_overtaken(MonoTime time) const {
     const bool has_failure = std::ranges::any_of(history_.faults, [&](const FaultRecord& fault) {
       return fault.is_failure() && fault.from <= time;
@@ -114,9 +116,34 @@ class StreamChecker {
                                      !other.queue_group.empty();
              const bool overlaps =
                  pattern_matches(other.name, one_.name) || looks_like_pattern(one_.name);
-             return has_filter && overlaps && other.asked_at <= time &&
-                    (other.has_resumed || has_joined_in_outage(other));
+             const bool shares_entry = other.node == one_.node && other.name == one_.name;
+             return (has_filter || shares_entry) && overlaps && other.asked_at <= time &&
+                    ((has_filter && other.has_resumed) ||
+                     has_joined_in_outage(other, announcement_time));
            });
+  }
+
+  bool is_warning_of_overtaking(const LossRecord& loss) const {
+    const bool is_own_entry =
+        loss.cause == LossCause::peer_failure && has_joined_in_outage(one_, announcement_time);
+    return loss.count == 0 && (loss.cause == LossCause::not_subscribed || is_own_entry) &&
+           may_be_overtaken(loss.at);
+  }
+
+  // failures.md: a filter that begins while this subscriber's peer is silent can hide its group.
+  bool is_hidden_by_filter(const SentRecord& sent) const {
+    const auto hides = [&](const SubscriberRecord& other) {
+      const auto silences = [&](const FaultRecord& fault) {
+        return is_outage(fault) && fault.from <= other.joined_at && other.asked_at <= fault.until;
+      };
+      return looks_like_pattern(other.name) && pattern_matches(other.name, sent.name) &&
+             other.asked_at <= sent.sent_at && std::ranges::any_of(history_.faults, silences);
+    };
+    const auto warns = [&](const LossRecord& loss) {
+      return loss.at >= sent.sent_at && is_warning_of_overtaking(loss);
+    };
+    return std::ranges::any_of(one_.losses, warns) &&
+           std::ranges::any_of(history_.subscribers, hides);
   }
 
   // Whether the manual promises every message to this subscriber.
@@ -158,10 +185,16 @@ class StreamChecker {
           return matches(sent) && !is_in_live_stream(sent);
         }))
       return;
+    // A subscriber also gets the older messages that its peer is still fetching after an outage.
+    MonoTime earliest = one_.asked_at;
+    for (const FaultRecord& fault : history_.faults) {
+      if (fault.is_failure() && fault.until + recovery_time_min >= one_.asked_at)
+        earliest = std::min(earliest, fault.from);
+    }
     std::uint64_t lacking = 0;
     for (std::size_t number = 0; number < copies_.size(); ++number) {
       const SentRecord& sent = history_.sent[number];
-      const bool may_be_for_it = sent.completed_at > one_.asked_at - recovery_time_min;
+      const bool may_be_for_it = sent.completed_at > earliest - recovery_time_min;
       if (copies_[number] == 0 && may_be_for_it && matches(sent)) ++lacking;
     }
     std::uint64_t counted = 0;
@@ -175,7 +208,8 @@ class StreamChecker {
     for (std::size_t number = 0; number < copies_.size(); ++number) {
       if (!is_owed(history_.sent[number])) continue;
       ++tally.promised;
-      if (copies_[number] == 0) lost.push_back(number);
+      if (copies_[number] == 0 && !is_hidden_by_filter(history_.sent[number]))
+        lost.push_back(number);
     }
     if (!lost.empty())
       find("loss", fmt::format("it lacks {}, first {}", lost.size(), describe(lost.front())));
@@ -191,8 +225,7 @@ class StreamChecker {
         return may_be_lost && matches(sent) && sent.sent_at <= loss.at;
       };
       if (std::ranges::any_of(history_.sent, may_explain)) continue;
-      if (loss.count == 0 && loss.cause == LossCause::not_subscribed && may_be_overtaken(loss.at))
-        continue;
+      if (is_warning_of_overtaking(loss)) continue;
       return find("report", fmt::format("count {}, cause {}, at {}", loss.count,
                                         static_cast<int>(loss.cause), seconds_of(loss.at)));
     }

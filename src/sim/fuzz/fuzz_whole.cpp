@@ -338,8 +338,16 @@ class WholeRun : FuzzChoices {
     for (std::ptrdiff_t before = 0;; cluster_.run_for(2s)) {
       const auto open = std::ranges::count(cluster_.history().sent, 0U, &SentRecord::completions);
       if (std::exchange(before, open) != open) progress_at = cluster_.now();
-      if (open == 0 || cluster_.now() > progress_at + 30s) return;
+      if (open == 0 || cluster_.now() > progress_at + 30s) break;
     }
+    for (std::size_t before = 0; std::exchange(before, count_received()) != count_received();)
+      cluster_.run_for(500ms);
+  }
+
+  std::size_t count_received() const {
+    std::size_t count = 0;
+    for (const SubscriberRecord& one : cluster_.history().subscribers) count += one.received.size();
+    return count;
   }
 
   void judge() {

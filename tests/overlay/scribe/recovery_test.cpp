@@ -26,13 +26,16 @@ TEST(SendHistory, StaysWithinItsBudgetAndKeepsEachStreamsEnd) {
       const auto keeps_messages = [](const auto& stream) { return stream.second.bytes != 0; };
       ASSERT_TRUE(history.bytes() <= config.retention_bytes_max ||
                   std::none_of(history.streams().begin(), history.streams().end(), keeps_messages));
-      if (id % 20 == 0) history.expire(now);
+      if (id % 20 == 0) history.expire(now, [](const Id&) { return false; });
       ASSERT_TRUE(chain);
       const Page page = SendHistory::read(*history.find(group), 0, chain.index, SIZE_MAX, now);
       ASSERT_EQ(page.dropped + page.batches.size(), chain.index);
       ASSERT_TRUE(page.batches.empty() || page.batches.back().body.view() == body);
     }
-    history.expire(now + config.retention);
+    const std::size_t streams = history.streams().size();
+    history.expire(now + config.retention, [](const Id&) { return true; });
+    EXPECT_EQ(history.streams().size(), streams);
+    history.expire(now + config.retention, [](const Id&) { return false; });
     EXPECT_EQ(history.bytes(), 0U);
   }
 }

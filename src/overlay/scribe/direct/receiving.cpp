@@ -283,10 +283,10 @@ void Receiving::offer_held(Group& group, Path& path) {
 }
 
 // The publisher will not send the batches before `sync.first`, so the member must fetch those that
-// it is owed. One whose join has waited for this is owed none.
+// it is owed. One whose join is still waiting for this is owed none.
 void Receiving::skip_to(Group& group, Path& path, const Sync& sync) {
   recovery::Receiver& receiver = node_.recovery->receiver();
-  const bool is_joining = path.stage == Path::Stage::joining;
+  const bool is_joining = path.stage == Path::Stage::joining && tree_.has_waiting_joins(path.group);
   const bool skips = sync.first > path.next;
   path.next = std::max(path.next, sync.first);
   path.lacks_last |= skips;

@@ -189,7 +189,7 @@ Page SendHistory::read(const Stream& stream, std::uint64_t after, std::uint64_t 
 }
 
 // When memory is short, messages that few members still wait for go before those of busy streams.
-void SendHistory::expire(MonoTime now) {
+void SendHistory::expire(MonoTime now, const std::function<bool(const Id&)>& has_pending) {
   const bool is_short = bytes() > config_.retention_bytes_max / 8 * 7;
   const MonoTime oldest = now - (is_short ? config_.outage_max() : config_.retention);
   for (auto next = streams_.begin(); next != streams_.end();) {
@@ -197,7 +197,7 @@ void SendHistory::expire(MonoTime now) {
     while (stream.bytes != 0 &&
            (stream.older.empty() ? stream.newest : stream.older.front()).sent_at <= oldest)
       drop_oldest(stream);
-    if (stream.newest.sent_at > now - config_.retention) {
+    if (stream.newest.sent_at > now - config_.retention || has_pending(next->first)) {
       ++next;
       continue;
     }

@@ -7,6 +7,7 @@
 // exact. When it is used up, the largest streams drop their oldest blocks. No I/O. Not thread-safe.
 #pragma once
 
+#include <functional>
 #include <list>
 
 #include "base/find.hpp"
@@ -60,8 +61,9 @@ class SendHistory {
   // least one. It leaves Page::stream empty.
   static Page read(const Stream& stream, std::uint64_t after, std::uint64_t until,
                    std::size_t bytes_max, MonoTime now);
-  // Drops old blocks, and ends the streams that have had no message for the retention time.
-  void expire(MonoTime now);
+  // Drops old blocks, and ends the streams that have had no message for the retention time. A
+  // stream with a pending publish goes on, because a new one could overtake that publish.
+  void expire(MonoTime now, const std::function<bool(const Id&)>& has_pending);
 
   Stream* find(const Id& group) { return find_mapped(streams_, group); }
   const IdMap<Stream>& streams() const noexcept { return streams_; }

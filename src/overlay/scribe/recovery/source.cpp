@@ -226,7 +226,8 @@ void Source::tick() {
   const bool is_fetched_from = now < fetched_at_ + fetching_heartbeats * context_.heartbeat();
   if (!is_fetched_from || now >= expired_at_ + context_.core.config.retention) {
     expired_at_ = now;
-    history_.expire(now);
+    history_.expire(now,
+                    [this](const Id& id) { return context_.host.oldest_pending(id) != nullptr; });
   }
   review_at_ = history_.streams().empty() && watched_.empty() ? never : now + context_.heartbeat();
 }

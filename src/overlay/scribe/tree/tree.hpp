@@ -77,6 +77,7 @@ class Tree {
   void leave(const Id& id);
   // Completes the joins that wait, if this node is in the tree and the listener admits them.
   void complete_joins(const Id& id);
+  bool has_waiting_joins(const Id& id) const { return waiters_.contains(id); }
 
   // --- JOINs of others ---
   enum class Outcome { handled, pass_on };
