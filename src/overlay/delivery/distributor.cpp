@@ -537,8 +537,11 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Subset& sub
                 .tree = tree.name,
                 .awaits_subscriber = subset.targets->is_deserted(),
                 .strangers = strangers};
-    sent.items.reserve(static_cast<std::size_t>(items.end() - next));
+    const auto count = static_cast<std::size_t>(items.end() - next);
+    sent.items.reserve(count);
     wire::BatchWriter writer;
+    writer.reserve(count * (pending.items[*next].entry.size() + pending.stamp_of(*next).size()),
+                   count);
     for (; next != items.end(); ++next) {
       channel::PendingBatch::Item& item = pending.items[*next];
       if (item.sequence == 0) continue;  // Scribe has refused the copy for its group.

@@ -285,6 +285,7 @@ Parts::Received Parts::receive(const wire::MessageId& publisher, const wire::Bat
 Parts::Received Parts::select(const wire::Batch& batch, const Recipient& recipient,
                               Arrival arrival) {
   wire::BatchWriter allowed;
+  allowed.reserve(batch.body.size(), batch.count);
   std::uint64_t dropped = 0;
   bool has_withheld = false;
   bool is_unpaced = false;
