@@ -22,7 +22,7 @@ from harness.bench.workers import Worker, ask_all, optional_worker
 from harness.cluster.network import Network
 
 SLOW_SHARE = 0.1
-NO_LOANS = ["--sole-publisher-routes=false"]
+NO_DIRECT_PATHS = ["--sole-publisher-routes=false"]
 
 
 @dataclass(frozen=True)
@@ -39,13 +39,13 @@ def path(name: str, title: str, hosts: int = 4, load: float = 0.08, root: int = 
 
 
 PATHS = {each.row.name: each for each in [
-    path("tree", "4 Mbit/s through the root, to two healthy subscribers", flags=NO_LOANS),
-    path("loan", "the same from a sole publisher"),
+    path("tree", "4 Mbit/s through the root, to two healthy subscribers", flags=NO_DIRECT_PATHS),
+    path("direct", "the same on a direct path"),
     path("pattern", "the same to patterns", pattern=True),
     path("route", "the same to NATS clients", nats_clients=True),
     path("plan", "30 Mbit/s to eight healthy subscribers, which relay it", hosts=10, load=0.6),
     path("carrier", "the same to NATS clients", hosts=10, load=0.6, nats_clients=True),
-    path("root", "like loan, but the slow host is the root", root=3),
+    path("root", "like direct, but the slow host is the root", root=3),
 ]}
 
 
