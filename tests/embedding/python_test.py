@@ -110,8 +110,8 @@ class Messages(TwoNodes):
         self.addCleanup(signal.setitimer, signal.ITIMER_REAL, 0)
         while True:
             try:
-                signal.setitimer(signal.ITIMER_REAL, 0.0002 * (1 + interrupts))
                 is_receiving = True
+                signal.setitimer(signal.ITIMER_REAL, 0.0002 * (1 + interrupts))
                 while messages.receive(0):
                     count += 1
             except KeyboardInterrupt:

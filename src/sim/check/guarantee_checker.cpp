@@ -479,7 +479,8 @@ class GuaranteeChecker {
       for (const LossRecord& gap : one.losses)
         if (gap.first == next) next += gap.count;
       const std::uint64_t position = received.position.sequence;
-      if ((next != 0 && position != next) || (sent.stored_at != 0 && sent.stored_at != position) ||
+      const bool has_position = sent.acknowledged() && sent.stored_at != 0;
+      if ((next != 0 && position != next) || (has_position && sent.stored_at != position) ||
           !agrees(one.name, received))
         find(one, fmt::format("expected #{}, and got #{}, {}, acknowledged as #{}", next, position,
                               describe(sent), sent.stored_at));

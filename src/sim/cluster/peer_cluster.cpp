@@ -408,8 +408,7 @@ OutgoingBatch PeerCluster::record_batch(const SenderNode& node,
       SentRecord& sent = complete(first + outcome.offset + index, node(), outcome.error);
       sent.says_no_subscribers = outcome.first.no_subscribers;
       sent.members = outcome.first.members_reached.value_or(0);
-      if (outcome.first.persisted && !outcome.error)
-        sent.stored_at = outcome.first.position + index;
+      if (outcome.first.persisted) sent.stored_at = outcome.first.position + index;
       if (outcome.first.root) sent.answered_by = {node_named(*outcome.first.root)};
     }
   };

@@ -255,6 +255,7 @@ class Roots {
   bool postpone_takeover(const Id& id);
   bool expects_replacement(const Id& id, const RootRecord& record, const Search& search) const;
   bool awaits_end_of_order(const Id& id, const Search& search);
+  bool is_silent_since_eviction(PeerRef peer);
   bool has_seen_single_failure();
   bool is_order_whole(const RootRecord& record, const Search& search, const wire::Position& end);
   bool was_replaced(const RootRecord& record, const ReignEnd& end) const;

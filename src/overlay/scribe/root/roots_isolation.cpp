@@ -152,7 +152,12 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   const RootRecord* record = registry_.find(id);
   const bool root_has_left = record && record->is_rootless() && core_.pastry.has_left(record->root);
   if (root_has_left || core_.pastry.leaf_set().empty()) return false;
-  const bool awaits_publishers = search_.awaits_order_ends(id, state_found(id, search).publishers);
+  // Quiet leaves are asked too, because their answers show that the root has failed alone.
+  wire::Peers asked = state_found(id, search).publishers;
+  for (const auto& leaf : core_.pastry.leaf_set().all())
+    if (is_silent_since_eviction(leaf.peer) && !std::ranges::contains(asked, leaf.peer))
+      asked.push_back(leaf.peer);
+  const bool awaits_publishers = search_.awaits_order_ends(id, asked);
   const Group* group = table_.find(id);
   const bool knows_end = group && Ordering::recoverable(*group).end;
   const Duration heartbeat = core_.config.heartbeat_interval;
@@ -164,18 +169,21 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   return awaits_publishers || core_.now() < std::min(search.started + longest, rejoined_at);
 }
 
+bool Roots::is_silent_since_eviction(PeerRef peer) {
+  const auto silence = core_.pastry.proximity().silence(peer, core_.now());
+  return silence && core_.now() - *silence < failures().isolation.last_eviction_at();
+}
+
 // Whether this node has just seen one peer fail, and no other. A root that has failed with other
 // peers, or out of this node's sight, may be going on beyond a partition.
 bool Roots::has_seen_single_failure() {
   const IsolationHistory& history = failures().isolation;
-  const MonoTime evicted_at = history.last_eviction_at();
-  const MonoTime failed_at = std::max(evicted_at, core_.ring_changes.quiet_since());
+  const MonoTime failed_at = std::max(history.last_eviction_at(), core_.ring_changes.quiet_since());
   if (is_cut_off() || failed_at < core_.now() - core_.config.outage_max()) return false;
   if (history.earlier_failure_at() > failed_at - recovery::ledger_lifetime(core_.config))
     return false;
   return std::ranges::none_of(core_.pastry.leaf_set().all(), [&](const auto& leaf) {
-    const auto silence = core_.pastry.proximity().silence(leaf.peer, core_.now());
-    return core_.pastry.suspected(leaf.peer) || (silence && core_.now() - *silence < evicted_at);
+    return core_.pastry.suspected(leaf.peer) || is_silent_since_eviction(leaf.peer);
   });
 }
 
