@@ -169,9 +169,11 @@ bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
   return awaits_publishers || core_.now() < std::min(search.started + longest, rejoined_at);
 }
 
+// An eviction takes seconds, so a peer that was heard just before it has not failed too.
 bool Roots::is_silent_since_eviction(PeerRef peer) {
   const auto silence = core_.pastry.proximity().silence(peer, core_.now());
-  return silence && core_.now() - *silence < failures().isolation.last_eviction_at();
+  const Duration margin = core_.config.heartbeat_interval / 10;
+  return silence && core_.now() - *silence + margin < failures().isolation.last_eviction_at();
 }
 
 // Whether this node has just seen one peer fail, and no other. A root that has failed with other
