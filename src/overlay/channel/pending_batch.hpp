@@ -43,8 +43,9 @@ struct PendingBatch {
     bool wanted = false;         // A copy was for a subscriber.
     bool in_group = false;       // A copy goes to the group of its name.
     bool reported = false;
-    bool duplicate = false;   // Its durable group had it already.
-    bool unassigned = false;  // A queue group or direct subscription has missed it.
+    bool duplicate = false;      // Its durable group had it already.
+    bool may_be_unsent = false;  // It is a duplicate whose original may have got no other copies.
+    bool unassigned = false;     // A queue group or direct subscription has missed it.
     Verdict verdict = Verdict::allowed;
     // The outcome that gives its root and position, and its place among that outcome's messages.
     std::uint32_t outcome = no_outcome;

@@ -283,16 +283,21 @@ void Distributor::route_without_group(channel::PendingBatch& pending, const Indi
 void Distributor::release(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end) {
   const Verdict verdict = pending.items[first].verdict;
   Indices items;
-  for (std::uint32_t index = first; index < end; ++index)
+  std::optional<std::uint32_t> unsent;
+  for (std::uint32_t index = first; index < end; ++index) {
     if (!pending.items[index].duplicate) items.push_back(index);
+    if (pending.items[index].may_be_unsent) unsent = index;
+  }
   interest::Matches matches;
-  if (verdict != Verdict::refused && !items.empty())
+  if (verdict != Verdict::refused && (unsent || !items.empty()))
     index_.match(pending.creator, pending.items[first].entry.name, matches);
   for (const interest::Targets* targets : matches) {
     if (verdict == Verdict::unknown) {
       for (const interest::Entry* filter : targets->subscribers) missed_.skipped(*filter);
     } else if (has_patterns(targets)) {
-      send_to_pattern(pending, items, *targets);
+      // A report to the filter's owner would miss a subscriber that is moving to another peer.
+      if (unsent && !pending.stamp_of(*unsent).empty()) tell_withheld(pending, *unsent, *targets);
+      if (!items.empty()) send_to_pattern(pending, items, *targets);
     }
   }
   for (std::uint32_t index = first; index < end; ++index)
@@ -635,6 +640,9 @@ void Distributor::completed(channel::PendingBatch& pending, const Subset& subset
   if (outcome.persisted && pending.terms.labels) {
     in_doubt = note_stored(interest::hash_name(pending.creator, pending.items[*first].entry.name),
                            outcome);
+  }
+  if (in_doubt) {
+    for (const std::uint32_t index : items) pending.items[index].may_be_unsent = true;
   }
   // If the outcome is recoverable, members that the root lacks fetch the message when they rejoin,
   // or are told of its loss then.
