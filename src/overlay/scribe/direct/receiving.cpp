@@ -300,9 +300,9 @@ void Receiving::skip_to(Group& group, Path& path, const Sync& sync) {
   before.stream = {publisher.id, publisher.incarnation, before.stream.sequence};
   // Before the path's first batch, the publisher's latest messages may still be in the tree.
   const bool is_older = recovery::time_of(before.age_ms, core_.now()) < group.recovery.joined_at;
-  const bool is_news = skips && planted_bug != PlantedBug::welcome_ignored;
-  if (is_news || is_joining || is_older)
-    receiver.expect(group, path.group, before, is_joining ? never : group.recovery.joined_at);
+  const bool is_owed = !is_joining && planted_bug != PlantedBug::welcome_ignored;
+  if (skips || is_joining || is_older)
+    receiver.expect(group, path.group, before, is_owed ? group.recovery.joined_at : never);
 }
 
 void Receiving::on_sync(PeerRef from, const Sync& sync) {
