@@ -73,28 +73,4 @@ bool Stamp::is_outdated(const interest::NameRecord* record) const noexcept {
   return record->restricted != 0 && record->list_mark != list_mark;
 }
 
-std::optional<StampedRun> StampedRun::of(wire::MessageId publisher, const wire::Batch& batch) {
-  wire::BatchReader reader(batch.body.view(), batch.count);
-  const std::string_view head = wire::BatchReader(reader).next();
-  if (!wire::NamedEntry::is_valid(head)) return std::nullopt;
-  const wire::NamedEntry first = wire::NamedEntry::parse(head);
-  const auto stamp = Stamp::is_on(first.content) ? Stamp::parse(first.content) : std::nullopt;
-  if (!stamp || first.name.empty()) return std::nullopt;
-  const std::string_view prefix =
-      first.content.substr(0, first.content.size() - stamp->content.size());
-  wire::BatchWriter contents;
-  contents.reserve(batch.body.size(), 0);
-  for (std::uint64_t number = first.number; !reader.done(); ++number) {
-    const std::string_view bytes = reader.next();
-    if (!wire::NamedEntry::is_valid(bytes)) return std::nullopt;
-    const wire::NamedEntry entry = wire::NamedEntry::parse(bytes);
-    if (entry.number != number || entry.name != first.name ||
-        entry.content.size() <= prefix.size() || !entry.content.starts_with(prefix))
-      return std::nullopt;
-    contents.append_encoded(entry.content.substr(prefix.size()));
-  }
-  publisher.sequence = first.number;
-  return StampedRun{*stamp, {publisher, first.name, contents.finish()}};
-}
-
 }  // namespace canopy::delivery

@@ -13,7 +13,6 @@
 #include <optional>
 
 #include "overlay/interest/index.hpp"
-#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::delivery {
 
@@ -44,15 +43,6 @@ struct Stamp {
   std::optional<std::string_view> members;  // It is not set if everybody may join.
   std::string_view content;
   bool is_unpaced = false;  // The group was created so that publishers wait for no subscriber.
-};
-
-// Consecutive messages of one created group, which all had the same stamp.
-struct StampedRun {
-  // Returns nothing if the named batch has any other messages.
-  static std::optional<StampedRun> of(wire::MessageId publisher, const wire::Batch& batch);
-
-  Stamp stamp;
-  wire::UniformBatch messages;  // They have no stamps.
 };
 
 }  // namespace canopy::delivery

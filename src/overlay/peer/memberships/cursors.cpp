@@ -126,27 +126,13 @@ bool Cursors::admits(Follower& follower, const wire::Multicast& multicast) {
   return false;
 }
 
-// Returns the messages of a live batch to which a pattern has a right, and any loss to report.
-std::pair<Run, std::optional<std::uint64_t>> Cursors::select(const delivery::Recipient& recipient,
-                                                             const wire::Multicast& multicast) {
-  const wire::Batch named{multicast.body, multicast.count};
-  // The usual batch of a created group is copied only once.
-  const auto stamped =
-      multicast.chain.delayed ? std::nullopt : delivery::StampedRun::of(multicast.id, named);
-  if (stamped && stamped->stamp.admits(recipient)) {
-    if (stamped->stamp.is_unpaced) flow_.stop_pacing(multicast.group);
-    Run run = decoder_.to_run(recipient.creator, stamped->messages);
-    if (run.count != 0) return {std::move(run), std::nullopt};
-  }
-  const auto [batch, lost, is_unpaced] = interest_.receive(
-      multicast.id, named, recipient, multicast.chain.delayed ? Arrival::recovered : Arrival::live);
-  if (is_unpaced) flow_.stop_pacing(multicast.group);
-  return {decoder_.to_run(recipient.creator, multicast.id, batch), lost};
-}
-
 void Cursors::pass_to_pattern(std::span<Follower> followers, const delivery::Recipient& recipient,
                               const wire::Multicast& multicast) {
-  const auto [run, lost] = select(recipient, multicast);
+  const auto [batch, lost, is_unpaced] =
+      interest_.receive(multicast.id, {multicast.body, multicast.count}, recipient,
+                        multicast.chain.delayed ? Arrival::recovered : Arrival::live);
+  if (is_unpaced) flow_.stop_pacing(multicast.group);
+  const Run run = decoder_.to_run(recipient.creator, multicast.id, batch);
   for (Follower& follower : followers) {
     const bool is_due = !follower.resuming || admits(follower, multicast);
     if (!is_due) continue;

@@ -71,8 +71,6 @@ class Cursors {
   };
 
   void send_idle_marks();
-  std::pair<Run, std::optional<std::uint64_t>> select(const delivery::Recipient& recipient,
-                                                      const wire::Multicast& multicast);
   bool has_own_replay(const Id& id, const Follower& follower) const;
   void review_by(const Id& id, Resumers& resumers, MonoTime time);
   MonoTime replay_to(const Id& id, JoinedGroup& group, Follower& follower);

@@ -57,7 +57,7 @@ class Resumption {
   // Judges a live batch. One that is to be held must be added to the Replay.
   Verdict judge(const wire::Multicast& live);
   // If this node `is_cut_off`, a root with a better list may be on the other side.
-  void on_survey(const SurveyReply& reply, MonoTime now, bool is_cut_off = false);
+  void on_survey(const SurveyReply& reply, MonoTime now, bool is_cut_off);
   // This node's member reports the losses from now on, so only repeats are left to be dropped.
   void leave_holes_to_member() noexcept { holes_ = Holes::left_to_member; }
   // Returns nothing if the subscriber has caught up, or has to wait for a fetch or the survey.
