@@ -8,8 +8,7 @@ namespace canopy {
 enum class RouteState : std::uint8_t {
   unknown,
   direct,
-  mixed,
-  needs_positions,
+  none,
   created,
   disabled,
   too_many_members,

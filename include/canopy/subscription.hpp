@@ -110,10 +110,7 @@ struct JoinOptions {
   // For a member of a queue group: it gets the same keys whenever it joins under this identity, on
   // any node. Members that have one identity at the same time divide its keys.
   std::string identity = {};
-  // With false, publishers send straight to this node where they can (docs/reference/delivery.md).
-  // In a best-effort group, position() is then empty, and losses on the way are not counted. It has
-  // no effect together with `requests`, `last` or a position in `resume_after`.
-  bool positions = true;
+
   // For a member of a queue group: a message that its node may have received is not given to
   // another member when the node stops answering. It then arrives late, or not at all.
   bool at_most_once = false;

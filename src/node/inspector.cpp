@@ -68,7 +68,7 @@ void Inspector::tree(const GroupName& group, const std::string& secret,
                      [this, walk, name, done](const boost::system::result<wire::Peers>& hops) {
                        if (!hops) return done->fail(hops.error());
                        walk->start(hops->empty() ? node_.peer.pastry().self() : hops->back(),
-                                   {memberships_.interest_index(), env_.peers(), name, env_.now()});
+                                   {memberships_.interest_index(), env_.peers(), name});
                      });
   node_.after_input();
 }

@@ -5,13 +5,12 @@
 namespace canopy::node {
 
 RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
-                         const wire::GroupName& group, MonoTime now) {
+                         const wire::GroupName& group) {
   interest::Matches matches;
   index.match(group.creator, group.name, matches);
-  const delivery::Way way =
-      delivery::choose_path(index, group.creator, group.name, matches, false, now);
+  const delivery::Way way = delivery::choose_path(index, group.creator, group.name, matches, false);
   // A group that has a tree is about to enter the table.
-  state_ = way.skips_group() ? RouteState::needs_positions : way.reason;
+  state_ = way.skips_group() ? RouteState::none : way.reason;
   if (!way.routed) return;
   for (const interest::Entry* route : way.literal->routes)
     members_.insert(to_key(peers.id(route->owner)));

@@ -12,13 +12,12 @@ namespace canopy::node {
 
 class RouteReport {
  public:
-  RouteReport(const interest::Index& index, const PeerTable& peers, const wire::GroupName& group,
-              MonoTime now);
+  RouteReport(const interest::Index& index, const PeerTable& peers, const wire::GroupName& group);
 
   void add_to(Tree& tree) const;
 
  private:
-  RouteState state_ = RouteState::needs_positions;
+  RouteState state_ = RouteState::none;
   std::set<Key> members_;
 };
 

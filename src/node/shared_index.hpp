@@ -50,7 +50,7 @@ class SharedIndex final : public interest::Index {
     if (!uses_routes()) return false;
     const std::lock_guard lock(mutex_);
     const interest::NameCounts* counts = find_name(interest::hash_name(creator, name));
-    if (counts != nullptr && (counts->created != 0 || counts->counted != 0)) return false;
+    if (counts != nullptr && (counts->created != 0 || counts->readers != 0)) return false;
     if (is_protected(creator, name)) return false;
     match(creator, name, matches_);
     const auto has_only_routes = [](const interest::Targets* targets) {

@@ -120,8 +120,7 @@ class Clients(PythonCase):
         for mode in "durable", "ordered", "best-effort":
             steady.create(mode, mode=mode)
         steady.create("sent", mode="durable")
-        kinds = {"durable": {}, "ordered": {}, "best-effort": {}, "pattern": {"pattern": True},
-                 "routed": {"no_positions": True}}
+        kinds = {"durable": {}, "ordered": {}, "best-effort": {}, "pattern": {"pattern": True}}
         subscriptions = {name: moving.subscribe(name, **kind) for name, kind in kinds.items()}
         for number in range(200):
             if number == 100:
@@ -135,11 +134,8 @@ class Clients(PythonCase):
         self.assertEqual([int(message.data) for message in stored], list(range(200)))
         for name, subscription in subscriptions.items():
             with self.subTest(name):
-                try:
-                    numbers = [int(subscription.receive(WAIT).data) for _ in range(200)]
-                    self.assertCountEqual(numbers, range(200))
-                except canopy.Lost:
-                    self.assertEqual(name, "routed")
+                numbers = [int(subscription.receive(WAIT).data) for _ in range(200)]
+                self.assertCountEqual(numbers, range(200))
 
     def test_only_a_daemon_acknowledges_a_publish(self):
         daemon = self.start_daemon("a")

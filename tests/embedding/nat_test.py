@@ -78,7 +78,7 @@ class BehindNat(RingCase):
             one.create(mode, mode=mode)
         sent = [b"%d" % number for number in range(20)]
         for name, options in (("plain", {}), ("ordered", {}), ("durable", {"consumer": "c"}),
-                              ("bare", {"no_positions": True}), ("seen", {"presence": True}),
+                              ("seen", {"presence": True}),
                               ("wild.*", {"pattern": True}), ("jobs", {"queue_group": "w"}),
                               ("slow.*", {"pattern": True, "queue_group": "w", "prefetch": 1})):
             with self.subTest(name), other.subscribe(name, **options) as messages:

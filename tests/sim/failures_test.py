@@ -52,11 +52,11 @@ class Failures(unittest.TestCase):
     def test_every_kind_of_outage_delays_messages(self):
         for event in ("pause", "cut", "stall", "split", "blackout", "ends-in-cut", "all-in-cut"):
             with self.subTest(event):
-                [outcome] = self.simulate("--only", f"no-positions/1/busy/{event}-20/subscriber/a")
+                [outcome] = self.simulate("--only", f"nats/1/busy/{event}-20/subscriber/a")
                 self.assertGreater(outcome["longest_delay_seconds"], 15)
 
     def test_a_long_split_loses_messages_and_reports_it(self):
-        [outcome] = self.simulate("--only", "no-positions/1/busy/split-60/subscriber/a")
+        [outcome] = self.simulate("--only", "nats/1/busy/split-60/subscriber/a")
         self.assertGreater(outcome["lost"], 0)
         self.assertGreater(outcome["reports"], 0)
 

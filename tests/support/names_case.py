@@ -91,7 +91,7 @@ class Strangers:
         self.by_pattern = [self.subscribe("pay.>", "--pattern"),
                            self.subscribe("pay.>", "--pattern", "--queue-group", f"p{self.number}")]
         self.by_name = [self.subscribe(*groups, UNCREATED, *options) for options in (
-            [], ["--no-positions"], ["--queue-group", f"n{self.number}"])]
+            [], ["--queue-group", f"n{self.number}"])]
         self.nats = [self.send_nats("SUB pay.> all", f"SUB pay.> w{self.number} shared"),
                      self.send_nats(*(f"SUB {group} {group}" for group in groups))]
         self.publishes = []

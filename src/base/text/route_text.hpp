@@ -15,14 +15,7 @@ struct RouteStateText {
 constexpr RouteStateText describe_routes(RouteState state) noexcept {
   switch (state) {
     case RouteState::direct: return {"direct", "publishers send straight to the members"};
-    case RouteState::mixed:
-      return {"mixed",
-              "publishers send straight to some subscribers, and through the tree for those that "
-              "need positions"};
-    case RouteState::needs_positions:
-      return {
-          "needs_positions",
-          "none, because the subscribers use positions and no publisher has a route at present"};
+    case RouteState::none: return {"none", "none, because no publisher has one at present"};
     case RouteState::created: return {"created", "none, because the group was created"};
     case RouteState::disabled:
       return {"disabled", "none, because a peer limits publish rates or who may create groups"};
@@ -37,8 +30,7 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
 
 constexpr RouteState routes_named(std::string_view name) noexcept {
   using enum RouteState;
-  for (const RouteState state :
-       {direct, mixed, needs_positions, created, disabled, too_many_members, sole_publisher})
+  for (const RouteState state : {direct, none, created, disabled, too_many_members, sole_publisher})
     if (describe_routes(state).name == name) return state;
   return unknown;
 }

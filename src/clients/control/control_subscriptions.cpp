@@ -181,7 +181,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.last = request.last();
   options.pattern = request.pattern();
   options.queue_group = request.queue_group();
-  options.positions = !request.no_positions();
+
   // Taking an anycast keeps it from every other subscriber.
   options.accept_anycast = !request.no_anycast() && session_.permissions().may_take_work(
                                                         group_named_by(request), request.pattern());

@@ -22,7 +22,7 @@ JoinOptions join_options(std::string_view filter, std::string_view queue) {
   JoinOptions options;
   options.flow = FlowPolicy::automatic;
   options.accept_anycast = false;
-  options.positions = false;
+
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.pattern = looks_like_pattern(filter);
   options.queue_group = queue;

@@ -121,9 +121,7 @@ const CallTable<JoinOptions>& join_table() {
        {{"at-most-once", flag, "",
          "Never give a job to a second member when this one's daemon stops answering"},
         sets(&Join::at_most_once)},
-       {{"no-positions", flag, "",
-         "Get messages straight from their publishers; losses are then not counted"},
-        sets(&Join::positions, false)},
+
        {{"from", numeral, "earliest|POSITION|TIME",
          "Replay a durable group from here, then continue live"},
         parsed(&Join::from, ReplayStart::parse, node::replay_start_forms)},
@@ -167,7 +165,7 @@ const CallTable<JoinOptions>& join_table() {
         in_all,
         in_http | in_c}},
       {{"at-most-once", needs, {"queue-group"}, in_all, "", "anycast"},
-       {"until", excludes, {"pattern", "queue-group", "last", "no-positions"}},
+       {"until", excludes, {"pattern", "queue-group", "last"}},
        {"queue-group",
         excludes,
         {"last", "presence", "anycast", "from", "consumer"},
@@ -177,7 +175,7 @@ const CallTable<JoinOptions>& join_table() {
        {"pattern", excludes, {"from", "consumer", "filter", "until-end"}, in_command},
        // The other clients accept these, although the first option may have no effect.
        {"prefetch", excludes, {"pattern"}, in_command, ", except in a queue group", "queue-group"},
-       {"no-positions", excludes, {"last", "from", "consumer"}, in_command},
+
        {"last", excludes, {"from", "consumer", "filter"}, in_command}}};
   return *table;
 }

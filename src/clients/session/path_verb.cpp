@@ -38,8 +38,8 @@ std::pair<std::string_view, std::string_view> describe_way(const delivery::Way& 
 RouteStateText describe_known_routes(const delivery::Way& way) {
   if (way.path == delivery::Path::created_group) return describe_routes(RouteState::created);
   if (way.skips_group()) return {"no_group", "none, because nobody has joined the name itself"};
-  if (way.reason != RouteState::needs_positions) return describe_routes(way.reason);
-  return {"unknown", "no subscriber has asked for one; `canopy tree` asks the root for the rest"};
+  if (way.reason != RouteState::none) return describe_routes(way.reason);
+  return {"unknown", "no NATS client has one; `canopy tree` asks the root for the rest"};
 }
 
 json::object describe_path(const delivery::Way& way, const interest::Index& index,
@@ -81,9 +81,8 @@ VerbAction path_verb(Fields& /*parameters*/) {
     const std::string& name = call.group.name;
     const std::string& creator = call.group.creator.empty() ? call.hub.cluster : call.group.creator;
     call.done({index.with_matches(creator, name, [&](const interest::Matches& matches) {
-      return describe_path(
-          delivery::choose_path(index, creator, name, matches, false, call.hub.timers.now()), index,
-          matches);
+      return describe_path(delivery::choose_path(index, creator, name, matches, false), index,
+                           matches);
     })});
   };
 }

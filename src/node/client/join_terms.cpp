@@ -19,7 +19,7 @@ control::Join join_for(const GroupName& group, const JoinOptions& options) {
   join.set_window(window);
   join.set_work_window(window);
   join.set_no_anycast(!options.accept_anycast);
-  join.set_no_positions(!options.positions);
+
   join.set_requests(
       static_cast<std::uint32_t>(std::min<std::size_t>(options.requests, UINT32_MAX)));
   join.set_subscriber(options.name);

@@ -198,7 +198,8 @@ void Receiver::take(PeerRef from, Stream& stream, const interest::pb::Delivery& 
       give(share, ids);
     } else {
       const wire::MessageId first{publisher.id, publisher.incarnation, delivery.sequence()};
-      give_uniform({first, delivery.name(), share.batch}, ids);
+      wire::UniformBatch{first, delivery.name(), share.batch}.for_each_named_batch(
+          [&](wire::Batch named) { give({.publisher = first, .batch = std::move(named)}, ids); });
     }
     // The stream numbers copies, and not messages.
     stream.next += (delivery.whole() ? 1 : taken) * ids.size();
@@ -232,15 +233,6 @@ void Receiver::give_to(std::uint64_t id, const Share& share) {
   Inlet& inlet = found->second;
   inlet.left -= std::min(share.batch.count, inlet.left);
   inlet.member->add(share);
-}
-
-void Receiver::give_uniform(const wire::UniformBatch& messages,
-                            std::span<const std::uint64_t> ids) {
-  const bool is_taken = touched_.size() == 1 && touched_[0].second->member->add_uniform(messages);
-  if (is_taken) return;
-  messages.for_each_named_batch([&](wire::Batch named) {
-    give({.publisher = messages.first, .batch = std::move(named)}, ids);
-  });
 }
 
 // --- Receipts ---

@@ -39,9 +39,7 @@ class Receiver {
    public:
     virtual Room room() = 0;
     virtual void add(const Share& share) = 0;
-    // Offers a whole delivery, whose contents have not been checked. If the member returns false,
-    // it gets the same messages through add().
-    virtual bool add_uniform(const wire::UniformBatch& /*messages*/) { return false; }
+
     // This follows the shares of a delivery. A member that has just left may return false to refuse
     // a refusable share.
     virtual bool commit() = 0;
@@ -103,7 +101,7 @@ class Receiver {
             const Buffer& body);
   void give(const Share& share, std::span<const std::uint64_t> ids);
   void give_to(std::uint64_t id, const Share& share);
-  void give_uniform(const wire::UniformBatch& messages, std::span<const std::uint64_t> ids);
+
   void send_receipts();
   interest::pb::Frame receipt_for(const Address& channel);
   interest::pb::Receipt& describe(const Address& member, const Room& room,

@@ -107,8 +107,7 @@ void Distributor::copy_request(const wire::GroupName& name, std::uint64_t sequen
   channel::PendingBatch::Item& item = pending.items.front();
   item.sequence = sequence;
   verdicts_.add(pending, 0, 1);
-  const Path path =
-      choose_path(index_, name.creator, name.name, matches_, false, pending.started).path;
+  const Path path = choose_path(index_, name.creator, name.name, matches_, false).path;
   if (bytes_ >= kept_bytes_max(host_.config) + host_.config.pending_bytes_max / 2) {
     item.verdict = Verdict::unknown;
   } else if (path == Path::group || path == Path::created_group) {
@@ -185,8 +184,7 @@ void Distributor::route(channel::PendingBatch& pending) {
     };
     index_.match(pending.creator, name, matches_);
     if (is_catalog) matches_.clear();
-    Way way = choose_path(index_, pending.creator, name, matches_, !pending.tallies.empty(),
-                          pending.started);
+    Way way = choose_path(index_, pending.creator, name, matches_, !pending.tallies.empty());
     if (way.path == Path::filters && is_peer_missing &&
         host_.scribe.was_used_unlisted({std::string(name), pending.creator}))
       way = {Path::both, way.reason, way.literal, way.routed, true};

@@ -63,13 +63,13 @@ void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) 
   for (const PeerRef peer : peers) send_(peer, frame, {});
 }
 
-// The tree has had all messages if it had another member with positions than the one that asks.
+// The tree has had all messages if it had another native member than the one that asks.
 bool LastSearch::is_tree_later(const wire::GroupName& name, const wire::Multicast& in_tree,
                                const wire::Multicast& routed) const {
   if (wire::same_publisher(in_tree.id, routed.id)) return in_tree.id.sequence > routed.id.sequence;
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(name.creator, name.name));
-  return counts && counts->counted > 1;
+  return counts && counts->readers > 1;
 }
 
 void LastSearch::send_message(PeerRef to, interest::pb::Frame frame, std::uint64_t name_hash) {
@@ -114,7 +114,7 @@ void LastSearch::leave_to_root(const wire::GroupName& name) {
 
 // Takes the last message of a route that has ended, at the group's root. Any peer can send one, so
 // a group with an access list does not take it. An empty `found` says that a route has failed. A
-// root without a waiver sees the messages itself, and may have a later one.
+// root that is not bypassed sees the messages itself, and may have a later one.
 void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   Id::Bytes bytes{};
   if (group.size() != bytes.size()) return;
@@ -126,15 +126,16 @@ void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(state->name.creator, state->name.name));
   if (!found) {
-    host_.scribe.doubt_last(id, counts ? counts->waived_until : MonoTime::min());
+    host_.scribe.doubt_last(id, counts ? counts->bypassed_until : MonoTime::min());
     return;
   }
   wire::Multicast& message = found->message;
   message.group = id;
   const std::optional<wire::Multicast> known = host_.scribe.kept_last(message.group);
-  const bool replaces = !known || (wire::same_publisher(known->id, message.id)
-                                       ? known->id.sequence < message.id.sequence
-                                       : counts && counts->waived != 0 && !found->may_be_late);
+  const bool replaces =
+      !known || (wire::same_publisher(known->id, message.id)
+                     ? known->id.sequence < message.id.sequence
+                     : counts && counts->bypassed_until == never && !found->may_be_late);
   if (replaces) host_.scribe.keep_last(std::move(message));
 }
 

@@ -196,10 +196,10 @@ bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
   });
 }
 
-bool Parts::was_waived_despite(const wire::GroupName& name, MonoTime joined_at) const {
+bool Parts::was_bypassed_despite(const wire::GroupName& name, MonoTime joined_at) const {
   const interest::NameCounts* counts =
       index_->find_name(interest::hash_name(name.creator, name.name));
-  return counts && counts->waived_until > joined_at + host_.heartbeat();
+  return counts && counts->bypassed_until > joined_at + host_.heartbeat();
 }
 
 bool Parts::awaits_member(const interest::Filter& queue_group) const {
@@ -215,9 +215,9 @@ void Parts::room_changed(std::uint64_t member) {
   flush();
 }
 
-bool Parts::add_member(const Id& group, const wire::GroupName& name, bool counted,
+bool Parts::add_member(const Id& group, const wire::GroupName& name, bool reads_streams,
                        interest::Advertiser::Done done) {
-  const bool is_reached = advertiser_.add_member(group, name, counted);
+  const bool is_reached = advertiser_.add_member(group, name, reads_streams);
   if (is_reached && index_->state() != interest::Index::State::loading) return true;
   replicator_.when_loaded([this, done = std::move(done)] { changes_.when_confirmed(done); });
   return false;
@@ -239,17 +239,6 @@ bool Parts::is_restricted(std::uint64_t name_hash) const {
       index_->has_restricted_names() ? index_->find_name(name_hash) : nullptr;
   return counts && counts->restricted != 0 &&
          counts->restricted_since <= host_.env.now() - host_.heartbeat();
-}
-
-bool Parts::receive(const wire::UniformBatch& messages, std::uint64_t creator_hash) {
-  const std::uint64_t hash = interest::hash_text(messages.name, creator_hash);
-  if (is_restricted(hash)) return false;
-  const auto& [body, count] = messages.batch;
-  wire::MessageId id = messages.first;
-  id.sequence += count - 1;
-  last_.names().record(hash, id, wire::slice_batch(body, count, count - 1, 1).view(),
-                       host_.env.now());
-  return true;
 }
 
 Parts::Received Parts::receive(const wire::MessageId& publisher, const wire::Batch& batch,
@@ -414,7 +403,7 @@ void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
   if (missed.settled() != 0) notices_.on_settled(from, missed.settled());
   for (const Id& group : advertiser_.groups_named(names, true)) report_missed(group);
   names = {missed.bypassed_roots().begin(), missed.bypassed_roots().end()};
-  for (const Id& id : advertiser_.groups_named(names, false)) host_.scribe.expire_positions(id);
+  for (const Id& id : advertiser_.groups_named(names, false)) host_.scribe.note_bypass(id);
 }
 
 void Parts::report_missed(const Id& group) {

@@ -93,11 +93,10 @@ class Parts {
   }
   void room_changed(std::uint64_t member);
   // This peer has joined the group for a subscription. Returns true if publishers send to it
-  // already. Otherwise `done` is called when they do. `counted` is as in Advertiser.
-  bool add_member(const Id& group, const wire::GroupName& name, bool counted,
+  // already. Otherwise `done` is called when they do. `reads_streams` is as in Advertiser.
+  bool add_member(const Id& group, const wire::GroupName& name, bool reads_streams,
                   interest::Advertiser::Done done);
   void remove_member(const Id& group) { advertiser_.remove_member(group); }
-  void await_member(const Id& group) { advertiser_.await_member(group); }
   // Calls `done` when publishers know that this member's group was created.
   void list_created(const Id& group, interest::Advertiser::Done done) {
     advertiser_.list_created(group);
@@ -109,8 +108,8 @@ class Parts {
     advertiser_.resume_member(group);
     return missed_.may_have_skipped(interest::hash_name(name.creator, name.name));
   }
-  // Whether the root still let publishers bypass it well after a member with positions had joined.
-  bool was_waived_despite(const wire::GroupName& name, MonoTime joined_at) const;
+  // Whether publishers still bypassed the root well after a subscriber with a cursor had joined.
+  bool was_bypassed_despite(const wire::GroupName& name, MonoTime joined_at) const;
   // Calls `done` when publishers know of a new group or access list.
   void group_changed(const wire::GroupName& name, bool restricted, interest::Advertiser::Done done);
   void introduce_log(const wire::GroupName& name, const Buffer& subjects,
@@ -135,8 +134,7 @@ class Parts {
   // created are also remembered as their last ones, unless they are replayed.
   Received receive(const wire::MessageId& publisher, const wire::Batch& batch,
                    const Recipient& recipient, Arrival arrival);
-  // The same for live messages with one name. Returns whether they are to be delivered.
-  bool receive(const wire::UniformBatch& messages, std::uint64_t creator_hash);
+
   // Whether all publishers have been sending along this peer's route, and not through its tree.
   bool is_route_in_use(std::uint64_t id, MonoTime diverted_at) const;
   // See LastSearch::find() and LastSearch::is_tree_later().

@@ -1,5 +1,5 @@
 // Decides which way the messages of a name take, and why. The Distributor follows the answer, and
-// `canopy tree` shows it. The answer depends only on the interest table and the time.
+// `canopy tree` shows it. The answer depends only on the interest table.
 #pragma once
 
 #include <canopy/route_state.hpp>
@@ -22,9 +22,10 @@ struct Way {
   Path path = Path::filters;
   RouteState reason = RouteState::unknown;     // This says why the name has routes or has none.
   const interest::Targets* literal = nullptr;  // These entries have the name itself as their text.
-  bool routed = false;         // The name's routes are taken, unless RouteChoice diverts them.
-  bool needs_tree = false;     // The tree will go on getting copies beside the routes.
-  PeerRef bypassed_root = {};  // It is set if the group's root gets no copy because of a waiver.
+  bool routed = false;      // The name's routes are taken, unless RouteChoice diverts them.
+  bool needs_tree = false;  // The tree will go on getting copies beside the routes.
+  PeerRef bypassed_root =
+      {};                // It is set if the routes reach all members, so the root gets no copy.
   bool deleted = false;  // The group's root decides whether the matching entries get the message.
 
   // Whether only patterns, queue groups or logs get the message.
@@ -36,6 +37,6 @@ RouteState route_state(const interest::Index& index, const interest::Targets& ta
 
 // `matches` are those of the name. `counts_members` is for AckMode::members.
 Way choose_path(const interest::Index& index, std::string_view creator, std::string_view name,
-                const interest::Matches& matches, bool counts_members, MonoTime now);
+                const interest::Matches& matches, bool counts_members);
 
 }  // namespace canopy::delivery

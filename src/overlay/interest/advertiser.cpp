@@ -6,12 +6,14 @@
 
 #include "base/mix.hpp"
 #include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/recovery/records.hpp"
 #include "overlay/wire/durable_messages.hpp"
 
 namespace canopy::interest {
 namespace {
 
 constexpr int definition_lifetime = 30;  // A creator advertises a group for this many heartbeats.
+constexpr int failure_heartbeats = 5;    // A silent neighbour counts as missing after this many.
 constexpr std::ptrdiff_t late_members_max = 1024;
 
 }  // namespace
@@ -48,13 +50,46 @@ void Advertiser::activate(std::uint64_t id) {
   if (found == filters_.end() || found->second.filter.is_active()) return;
   Filter& filter = found->second.filter;
   filter.stage = FilterStage::active;
-  changes_.set_filter(filter, false);
+  if (filter.is_literal_route()) {
+    const NameCounts* counts = index_.find_name(hash_name(filter.name.creator, filter.name.name));
+    filter.lists_members = counts && counts->listing_routes != 0;
+  }
+  changes_.set_filter(filter, filter.is_literal_route() && !filter.lists_members);
   changes_.when_confirmed([this, id] {
     const auto kept = filters_.find(id);
     if (kept == filters_.end()) return;
     const Done done = std::exchange(kept->second.done, nullptr);
     done();
   });
+}
+
+void Advertiser::on_answered(std::uint64_t id, bool is_complete) {
+  const Filter* filter = find_filter(id);
+  if (!filter || !filter->is_literal_route()) {
+    activate(id);
+  } else if (is_complete) {
+    review_route(id);
+  } else {
+    // The peer that has not answered is either slow, or will be missing by then.
+    unanswered_.emplace_back(host_.env.wake_after(failure_heartbeats * host_.heartbeat()), id);
+  }
+}
+
+// A missing peer may have a member of the route's group, so publishers keep sending to the group
+// for as long as that member may return.
+void Advertiser::review_route(std::uint64_t route) {
+  if (host_.scribe.is_peer_missing()) {
+    postponed_.emplace_back(host_.env.wake_after(host_.config.outage_max()), route);
+  } else {
+    list_members(route);
+  }
+}
+
+void Advertiser::list_members(std::uint64_t route) {
+  const auto found = filters_.find(route);
+  if (found == filters_.end()) return;
+  found->second.filter.lists_members = true;
+  changes_.set_filter(found->second.filter, false);
 }
 
 void Advertiser::send_directly(std::uint64_t id, Done sent) {
@@ -159,18 +194,16 @@ void Advertiser::introduce_log(const wire::GroupName& name, const Buffer& subjec
 
 // --- Groups ---
 
-bool Advertiser::add_member(const Id& id, const wire::GroupName& name, bool counted) {
+bool Advertiser::add_member(const Id& id, const wire::GroupName& name, bool reads_streams) {
   Group& group = groups_[id];
   group.name = name;
-  group.counted = counted;
+  if (group.reads_streams && !reads_streams && group.announced != 0) await_member(id, group);
+  group.reads_streams = reads_streams;
   if (!group.member) group.member_since = host_.env.now();
   group.member = true;
   // A publisher that has missed the end of a filter still skips the groups that have no entry.
   const MonoTime recently = host_.env.now() - doubt_lifetime * host_.heartbeat();
-  // A root with a waiver must learn that it is to count again, even if the group has no route now.
-  const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
-  const bool needs_entry =
-      !counted || (counts && counts->waived != 0) || table_.had_filter(name, recently);
+  const bool needs_entry = !reads_streams || table_.had_filter(name, recently);
   const bool has_entry = update_entry(id, false, needs_entry);
   return !has_entry;
 }
@@ -178,16 +211,19 @@ bool Advertiser::add_member(const Id& id, const wire::GroupName& name, bool coun
 void Advertiser::remove_member(const Id& id) {
   const auto found = groups_.find(id);
   if (found == groups_.end() || !found->second.member) return;
-  found->second.member = false;
+  Group& group = found->second;
+  if (group.reads_streams && group.announced != 0) await_member(id, group);
+  group.member = false;
+  group.reads_streams = false;
   update_entry(id);
 }
 
-void Advertiser::await_member(const Id& id) {
-  const auto found = groups_.find(id);
-  if (found == groups_.end() || found->second.announced == 0) return;
-  const bool is_awaited = found->second.awaited_until != MonoTime();
-  found->second.awaited_until = host_.env.wake_after(host_.config.outage_max());
-  if (!is_awaited) awaited_.emplace(found->second.awaited_until, id);
+// A subscriber that has ended may resume, so publishers must keep sending to the group for as long
+// as its ledger reaches back.
+void Advertiser::await_member(const Id& id, Group& group) {
+  const bool is_awaited = group.awaited_until != MonoTime();
+  group.awaited_until = host_.env.wake_after(scribe::recovery::ledger_lifetime(host_.config));
+  if (!is_awaited) awaited_.emplace(group.awaited_until, id);
 }
 
 void Advertiser::add_flag(const Id& id, std::uint32_t flag) {
@@ -241,6 +277,8 @@ bool Advertiser::update_entry(const Id& id, bool repeat, bool needed) {
       return false;
     }
     if (found == groups_.end()) found = groups_.emplace(id, Group{name}).first;
+    // Only the root knows of members that left before the group was in the table.
+    if (host_.scribe.was_left(id)) await_member(id, found->second);
   }
 
   Group& group = found->second;
@@ -252,11 +290,14 @@ bool Advertiser::update_entry(const Id& id, bool repeat, bool needed) {
   if (state && scribe::restricts_joining(state->access)) flags |= name_flag::restricted;
   // A tombstone without a list keeps its name closed.
   if (state && state->deleted() && !state->access) flags |= name_flag::restricted;
-  if (group.member && !group.counted) flags |= name_flag::uncounted;
+  if (group.member && !group.reads_streams) flags |= name_flag::routed;
   const std::uint64_t hash = hash_name(group.name.creator, group.name.name);
   if (state && (flags & name_flag::created) == 0) {
     rooted_[hash] = id;
-    flags |= waiver_flags(id, group);
+    // The ledger lacks the messages that take only routes.
+    const NameCounts* counts = index_.find_name(hash);
+    if (counts && counts->is_bypassed() && !name_flag::reads_streams(flags))
+      host_.scribe.note_bypass(id);
   } else {
     rooted_.erase(hash);
   }
@@ -272,16 +313,11 @@ bool Advertiser::update_entry(const Id& id, bool repeat, bool needed) {
 
 void Advertiser::on_news(const Table::News& news) {
   announce_matching(news.texts);
-  // Whether a root may waive its copies depends on the group's members and routes. The id is
-  // copied, because the update may erase it from `rooted_`.
-  const auto update_root = [this](std::uint64_t hash) {
+  // A root must notice that publishers bypass it. The id is copied, because the update may erase it
+  // from `rooted_`.
+  for (const std::uint64_t hash : news.changed_names) {
     if (const auto found = rooted_.find(hash); found != rooted_.end())
       update_entry(Id(found->second));
-  };
-  std::ranges::for_each(news.changed_names, update_root);
-  for (const auto* filters : {&news.new_filters, &news.late_filters}) {
-    for (const Filter& filter : *filters)
-      if (filter.is_route()) update_root(hash_name(filter.name.creator, filter.name.name));
   }
 }
 
@@ -326,7 +362,8 @@ void Advertiser::report_late_members(const Filter& filter) {
 bool Advertiser::was_listed(const wire::GroupName& name, MonoTime time) const {
   const std::uint64_t hash = hash_name(name.creator, name.name);
   return !table_.members_of(hash, time - host_.heartbeat(), name_flag::known).empty() &&
-         table_.members_of(hash, never, name_flag::overtaken | name_flag::waived).empty();
+         table_.members_of(hash, never, name_flag::overtaken).empty() &&
+         table_.bypassed_until(hash) == MonoTime::min();
 }
 
 void Advertiser::announce_matching(const std::vector<Filter>& texts) {
@@ -362,15 +399,14 @@ void Advertiser::announce_matching(const std::vector<Filter>& texts) {
       const auto group = groups_.find(id);
       if (group == groups_.end()) continue;
       index_.match(group->second.name.creator, group->second.name.name, matches_);
-      // The same holds if the group's root has waived its copies, or if a route is so old that the
-      // root may have done so without this peer's knowledge.
+      // The same holds if publishers have bypassed the group's root, or if a route is so old that
+      // they may have done so without this peer's knowledge.
       const wire::GroupName& name = group->second.name;
-      const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
       const auto is_old = [&](const Entry* route) {
-        return route->since + age_error_max < seen_at;
+        return route->lists_members && route->since + age_error_max < seen_at;
       };
       const bool is_late =
-          member && ((counts && counts->waived_until != MonoTime::min()) ||
+          member && (table_.bypassed_until(hash_name(name.creator, name.name)) != MonoTime::min() ||
                      (!matches_.empty() && std::ranges::any_of(matches_.back()->routes, is_old)));
       if (!is_late &&
           (was_listed(name, seen_at) || std::ranges::none_of(matches_, &Targets::skips_groups)))
@@ -451,7 +487,12 @@ void Advertiser::tick() {
     update_entry(id);
     update_subjects(id);
   }
-  for (const Id& id : waivers_.take_retries(now)) update_entry(id);
+  for (; !unanswered_.empty() && unanswered_.front().first <= now; unanswered_.pop_front())
+    review_route(unanswered_.front().second);
+  for (; !postponed_.empty() && postponed_.front().first <= now; postponed_.pop_front())
+    list_members(postponed_.front().second);
+  for (const auto* waiting : {&unanswered_, &postponed_})
+    if (!waiting->empty()) host_.env.wake_at(waiting->front().first);
   for (; !definitions_.empty() && definitions_.front().first <= now; definitions_.pop_front()) {
     const auto group = groups_.find(definitions_.front().second);
     if (group == groups_.end() || group->second.defined_until > now) continue;
@@ -460,9 +501,7 @@ void Advertiser::tick() {
   }
   end_waits(now);
   changes_.tick();
-  check_members_for_waivers();
-  host_.env.wake_at(
-      std::min(waivers_.retry_at(), definitions_.empty() ? never : definitions_.front().first));
+  if (!definitions_.empty()) host_.env.wake_at(definitions_.front().first);
 }
 
 }  // namespace canopy::interest

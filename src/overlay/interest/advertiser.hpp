@@ -3,8 +3,8 @@
 //
 // A group is in the table only if a filter matches its name, so a filter with a new text takes two
 // steps. It is first sent inactive, as a request, which each peer answers once all peers have its
-// matching groups. Then it is activated. The route of one name needs no request, because publishers
-// keep sending to the group until its root has waived its copies.
+// matching groups. Then it is activated. The route of one name is active from the start, because
+// publishers keep sending to its group until the answers are in (Filter::lists_members).
 #pragma once
 
 #include <deque>
@@ -12,7 +12,6 @@
 
 #include "overlay/interest/changes.hpp"
 #include "overlay/interest/early_start.hpp"
-#include "overlay/interest/pending_waivers.hpp"
 #include "overlay/interest/unannounced_groups.hpp"
 
 namespace canopy::interest {
@@ -56,14 +55,10 @@ class Advertiser final : public Changes::Owner {
   }
 
   // This peer has a subscription to the group. Returns false if publishers need an entry for it, in
-  // which case Changes::when_confirmed() tells when they have it. `counted` says whether a
-  // subscription needs positions. Call this function again when that changes.
-  bool add_member(const Id& group, const wire::GroupName& name, bool counted);
+  // which case Changes::when_confirmed() tells when they have it. `reads_streams` says whether a
+  // subscription takes no route. Call this function again when that changes.
+  bool add_member(const Id& group, const wire::GroupName& name, bool reads_streams);
   void remove_member(const Id& group);
-  // A subscriber has ended, and may resume. The group's entry, if it has one, stays for the length
-  // of an outage. The root's entry is not enough, because a new root lacks one until it has the
-  // table.
-  void await_member(const Id& group);
   // Tells publishers that a subscription continues an earlier one, so that they send it the loss
   // reports that the earlier one may have missed.
   void resume_member(const Id& group) { add_flag(group, name_flag::resumed); }
@@ -108,7 +103,7 @@ class Advertiser final : public Changes::Owner {
     MonoTime member_since = {};
     std::uint32_t added_flags = 0;  // This holds name_flag::resumed and name_flag::overtaken.
     MonoTime awaited_until = {};    // See await_member().
-    bool counted = true;            // A subscription of this member needs positions.
+    bool reads_streams = false;     // It is a member, and some subscription takes no route.
   };
   struct Log {
     Buffer subjects;
@@ -123,13 +118,14 @@ class Advertiser final : public Changes::Owner {
   void announce_matching(const std::vector<Filter>& texts);
   void report_late_members(const Filter& filter);
   bool was_listed(const wire::GroupName& name, MonoTime time) const;
-  std::uint32_t waiver_flags(const Id& id, const Group& group);
-  void check_members_for_waivers();
+  void await_member(const Id& id, Group& group);
+  void review_route(std::uint64_t route);
+  void list_members(std::uint64_t route);
   void add_flag(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
   void activate(std::uint64_t id);
   void end_waits(MonoTime now);
-  void on_answered(std::uint64_t id) override { activate(id); }
+  void on_answered(std::uint64_t id, bool is_complete) override;
 
   const Host& host_;
   Table& table_;
@@ -144,6 +140,10 @@ class Advertiser final : public Changes::Owner {
   std::size_t literal_routes_ = 0;
   // The ids of filters, by when they are to be removed.
   std::deque<std::pair<MonoTime, std::uint64_t>> away_;
+  // The ids of routes that do not list their members yet, by when they are due for review_route()
+  // or for list_members().
+  std::deque<std::pair<MonoTime, std::uint64_t>> unanswered_;
+  std::deque<std::pair<MonoTime, std::uint64_t>> postponed_;
   // The logs with subjects of which this peer is the root or a replica.
   std::map<Id, Log> logs_;
 
@@ -154,7 +154,7 @@ class Advertiser final : public Changes::Owner {
   std::multimap<MonoTime, Id> awaited_;              // It has each such group once.
   // The announced groups that nobody has created and whose state this peer holds, by name hash.
   std::map<std::uint64_t, Id> rooted_;
-  PendingWaivers waivers_;
+
   // The latest groups whose member got its entry only after its join, and when it did.
   std::vector<std::pair<MonoTime, Id>> late_members_;
 };

@@ -32,11 +32,8 @@ void Changes::set_filter(const Filter& filter, bool is_request) {
   write_filter(filter, entry);
   Unsent& change = open(entry.ByteSizeLong());
   change.filters[filter.id] = std::move(entry);
-  if (is_request) {
-    change.requests.insert(filter.id);
-  } else {
-    change.needs_confirmation = true;
-  }
+  if (is_request) change.requests.insert(filter.id);
+  if (!is_request || filter.is_active()) change.needs_confirmation = true;
 }
 
 void Changes::remove_filter(const Filter& filter) {
@@ -51,8 +48,8 @@ void Changes::remove_filter(const Filter& filter) {
 
 void Changes::set_name(std::uint64_t hash, std::uint32_t flags) {
   // A later change must not replace these flags before they are sent. Publishers must see each new
-  // subscription, and that a member with positions has been there.
-  constexpr std::uint32_t events = name_flag::member | name_flag::counting | name_flag::resumed;
+  // subscription.
+  constexpr std::uint32_t events = name_flag::member | name_flag::resumed;
   if (!unsent_.empty()) {
     const auto earlier = unsent_.back().names.find(hash);
     if (earlier != unsent_.back().names.end() && ((earlier->second ^ flags) & events) != 0 &&
@@ -73,11 +70,6 @@ void Changes::set_forbids_routes(bool forbids) {
 void Changes::when_confirmed(Done done) {
   waiters_.emplace_back(version_ + unsent_.size(), std::move(done));
   host_.env.wake_after({});
-}
-
-void Changes::await_all_owners(Done done) {
-  transmit({.body = {}, .answered = std::move(done)});
-  rounds_.flush();
 }
 
 bool Changes::has_unconfirmed_definitions() const {
@@ -151,9 +143,9 @@ void Changes::send_next() {
                              (all_flags & name_flag::created) != 0};
   }
   if (!change.requests.empty()) {
-    sending.answered = [this, version, ids = std::move(change.requests)] {
+    sending.answered = [this, version, ids = std::move(change.requests)](bool is_complete) {
       settle(version);
-      for (const std::uint64_t id : ids) owner_.on_answered(id);
+      for (const std::uint64_t id : ids) owner_.on_answered(id, is_complete);
     };
   }
   const Table::News news = table_.apply(host_.self(), update, host_.env.now());
@@ -185,7 +177,7 @@ void Changes::transmit(Sending sending) {
         if (retry(again)) return;
       }
       if (result != pb::Outcome::COMPLETE) send_past_tree();
-      again.answered();
+      again.answered(result == pb::Outcome::COMPLETE);
     };
   }
   rounds_.submit(std::move(sending.body), std::move(confirmed), std::move(answered));

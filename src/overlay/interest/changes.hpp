@@ -21,8 +21,9 @@ class Changes {
    public:
     // A change has been sent, and applied to this peer's table.
     virtual void on_news(const Table::News& news) = 0;
-    // Every peer has announced the groups that this inactive filter matches.
-    virtual void on_answered(std::uint64_t filter) = 0;
+    // The peers have announced the groups that this filter matches. Unless the answer
+    // `is_complete`, some of them have not done so in time.
+    virtual void on_answered(std::uint64_t filter, bool is_complete) = 0;
 
    protected:
     ~Owner() = default;
@@ -43,8 +44,7 @@ class Changes {
 
   // Calls `done` when all peers have the changes made so far, or the wait for them has timed out.
   void when_confirmed(Done done);
-  // Calls `done` when all peers have the changes that each of them has made so far.
-  void await_all_owners(Done done);
+
   bool has_unconfirmed_definitions() const;
   // Whether this peer has stopped waiting for a confirmation since that time.
   bool has_given_up_since(MonoTime time) const { return reminders_.has_given_up_since(time); }
@@ -98,12 +98,12 @@ class Changes {
     pb::Update update;
     int outcomes_left = 0;  // An update may wait for a confirmation, for answers, or for both.
   };
-  // One update on its way. An empty body is a request without a change.
+  // One update on its way.
   struct Sending {
     std::string body;
     std::uint64_t version = 0;  // It is 0 unless the update is a change.
     bool wants_confirmation = false;
-    Done answered = {};
+    std::function<void(bool is_complete)> answered = {};
     unsigned attempts = 0;
   };
 

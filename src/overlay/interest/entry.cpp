@@ -42,6 +42,7 @@ void Entry::assign(const Filter& filter) {
   token_only = filter.token_only;
   shares_channel = filter.shares_channel;
   at_most_once = filter.at_most_once;
+  lists_members = filter.lists_members;
   details_.reset();
   if (!filter.queue.empty() || !filter.token_key.empty() || !filter.log.empty())
     get_or_make(details_) = {filter.queue, filter.token_key, filter.log, filter.identity};
@@ -61,7 +62,8 @@ Filter Entry::describe() const {
           .log = log(),
           .identity = details().identity,
           .shares_channel = shares_channel,
-          .at_most_once = at_most_once};
+          .at_most_once = at_most_once,
+          .lists_members = lists_members};
 }
 
 const wire::GroupName& Targets::tree() const {

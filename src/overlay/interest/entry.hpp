@@ -73,6 +73,8 @@ struct Filter {
   std::uint64_t identity = 0;   // It is 0 unless a queue member has one (member_rank.hpp).
   bool shares_channel = false;  // A direct filter takes its messages on shared channels.
   bool at_most_once = false;    // What this queue member may have received goes to no other member.
+  // The filter is the route of one name, and the table has all members of that name's group.
+  bool lists_members = false;
 
   bool is_route() const noexcept { return is_route_kind(kind); }
   bool is_literal_route() const noexcept { return literal && is_route(); }
@@ -111,6 +113,7 @@ class Entry {
   bool token_only : 1 = false;
   bool shares_channel : 1 = false;
   bool at_most_once : 1 = false;
+  bool lists_members : 1 = false;
   // It is away, and an entry that came after it with the same text has been removed since.
   mutable bool has_returned : 1 = false;
 

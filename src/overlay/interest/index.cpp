@@ -154,14 +154,28 @@ void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32
   restricted_ += counts.restricted;
   created_ += counts.created;
   counts.roots += change(name_flag::known);
-  counts.waived += change(name_flag::waived);
-  counts.waived_until = counts.waived != 0 ? never : std::min(counts.waived_until, now);
+
   counts.may_be_inbox &= (flags & name_flag::no_inbox) == 0;
-  if (name_flag::needs_positions(flags)) ++counts.counted;
-  if (name_flag::needs_positions(old_flags)) --counts.counted;
-  if (name_flag::needs_positions(old_flags) || (flags & ~old_flags & name_flag::counting) != 0)
-    counts.counted_until = std::max(counts.counted_until, now + counting_time);
-  if (counts.all == 0) names_.erase(hash);
+  if (name_flag::reads_streams(flags)) ++counts.readers;
+  if (name_flag::reads_streams(old_flags)) --counts.readers;
+  review_name(hash, counts, now);
+}
+
+void Index::change_listing_routes(std::uint64_t hash, int change, MonoTime now) {
+  const Change changing(*this);
+  NameCounts& counts = names_[hash];
+  counts.listing_routes += static_cast<std::uint32_t>(change);
+  review_name(hash, counts, now);
+}
+
+// A table that is loading has only some owners' entries, so its bypasses have not taken place.
+void Index::review_name(std::uint64_t hash, NameCounts& counts, MonoTime now) {
+  if (counts.is_bypassed()) {
+    counts.bypassed_until = never;
+  } else if (counts.bypassed_until == never) {
+    counts.bypassed_until = state_ == State::loading ? MonoTime::min() : now;
+  }
+  if (counts.all == 0 && counts.listing_routes == 0) names_.erase(hash);
 }
 
 void Index::set_root(std::uint64_t hash, PeerRef root) {

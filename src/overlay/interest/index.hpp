@@ -38,8 +38,6 @@ inline bool is_any_inbox(std::string_view name) noexcept { return scribe::is_rep
 
 // A direct subscription with room for this many messages rarely refuses one, so it shares channels.
 inline constexpr std::size_t ample_room = 65'536;
-// How long a root counts messages for a subscriber that has left, and may resume.
-inline constexpr Duration counting_time = std::chrono::minutes(10);
 
 // What an owner says about a name that has a group. The values are part of the wire format.
 namespace name_flag {
@@ -49,15 +47,14 @@ inline constexpr std::uint32_t created = 4;     // The group was created, or has
 inline constexpr std::uint32_t restricted = 8;  // Not everybody may join the group.
 inline constexpr std::uint32_t resumed = 16;    // A subscription continues an earlier one.
 inline constexpr std::uint32_t overtaken = 32;  // A matching filter was active before this entry.
-inline constexpr std::uint32_t uncounted = 64;  // The member's subscriptions need no positions.
-inline constexpr std::uint32_t waived = 128;    // The root has retired all positions.
-inline constexpr std::uint32_t counting = 256;  // The root counts for a subscriber that has left.
+inline constexpr std::uint32_t routed = 64;     // All of the member's subscriptions take a route.
 inline constexpr std::uint32_t no_inbox = 512;  // The name is no inbox.
 inline constexpr std::uint32_t deleted = 1024;  // The group has been deleted.
 inline constexpr std::uint32_t awaited = 2048;  // The owner's subscriber has left, and may resume.
 
-constexpr bool needs_positions(std::uint32_t flags) noexcept {
-  return (flags & (member | uncounted)) == member;
+// Whether the owner has, or has lately had, a subscriber that reads the group's streams.
+constexpr bool reads_streams(std::uint32_t flags) noexcept {
+  return (flags & (member | routed)) == member || (flags & awaited) != 0;
 }
 }  // namespace name_flag
 
@@ -68,20 +65,16 @@ struct NameCounts {
   std::uint32_t deleted = 0;
   std::uint32_t restricted = 0;
   MonoTime restricted_since = {};
-  std::uint32_t counted = 0;  // This counts the members that need positions.
-  std::uint32_t roots = 0;    // This counts the owners with name_flag::known.
-  std::uint32_t waived = 0;
-  // This is when the last waiver ended. It is `never` during a waiver, and min() if there was none.
-  MonoTime waived_until = MonoTime::min();
+  std::uint32_t readers = 0;         // This counts the owners with name_flag::reads_streams().
+  std::uint32_t roots = 0;           // This counts the owners with name_flag::known.
+  std::uint32_t listing_routes = 0;  // This counts the name's routes with Filter::lists_members.
   bool may_be_inbox = true;
-  PeerRef root = {};            // This owner was the latest to set name_flag::known.
-  MonoTime counted_until = {};  // Until then, a member that has left may resume.
+  PeerRef root = {};  // This owner was the latest to set name_flag::known.
+  // This is when is_bypassed() was last true. It is `never` while it is, and min() if it never was.
+  MonoTime bypassed_until = MonoTime::min();
 
-  bool needs_count(MonoTime now) const noexcept { return counted != 0 || now < counted_until; }
-  // Whether the routes reach all of the group's subscribers, and nobody needs the root's positions.
-  bool may_bypass_root(MonoTime now) const noexcept {
-    return root && waived == roots && created == 0 && !needs_count(now);
-  }
+  // Whether the routes reach all of the group's subscribers, so that publishers may skip its root.
+  bool is_bypassed() const noexcept { return listing_routes != 0 && readers == 0 && created == 0; }
 };
 
 // One segment of the texts in the trie. Its children other than `*` are in Index::nodes_, which
@@ -108,6 +101,8 @@ class Index {
   void remove(const Entry& entry);
   // Replaces one owner's flags for a name. Flags of 0 mean that the owner has no entry for it.
   void change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags, MonoTime now);
+  // Counts a route of the name with Filter::lists_members in or out.
+  void change_listing_routes(std::uint64_t hash, int change, MonoTime now);
   void set_root(std::uint64_t hash, PeerRef root);
 
   // Returns whether the record has changed anything.
@@ -193,6 +188,7 @@ class Index {
     }
   };
 
+  void review_name(std::uint64_t hash, NameCounts& counts, MonoTime now);
   TrieNode* child_of(const TrieNode& node, std::string_view segment) const;
   TrieNode& make_child(TrieNode& node, std::string_view segment, bool literal);
   void descend(const TrieNode& node, std::string_view rest, Matches& matches) const;

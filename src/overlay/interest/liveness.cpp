@@ -86,7 +86,7 @@ void Liveness::tick() {
     // The route of an owner that expires may have had a later last message than the group's root.
     const bool has_owners = table_.age(silent_rounds_max(), [this](const wire::GroupName& name) {
       host_.scribe.doubt_last(scribe::group_id(name, Id::bits),
-                              table_.waived_until(hash_name(name.creator, name.name)));
+                              table_.bypassed_until(hash_name(name.creator, name.name)));
     });
     age_at_ = has_owners ? now + age_interval * host_.heartbeat() : never;
   }

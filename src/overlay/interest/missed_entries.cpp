@@ -67,9 +67,9 @@ void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
   const MonoTime now = host_.env.now();
   if (skipped_at(name_hash) < now - skipped_lifetime) return;
   // If the group has an older entry, this peer has been sending to the group all along. That does
-  // not hold if the older entry came late too, or if a member needs no positions.
+  // not hold if the older entry came late too, or if a member takes a route.
   if (since != MonoTime::min() && !may_have_skipped(name_hash) &&
-      table_.members_of(name_hash, never, name_flag::uncounted).empty() &&
+      table_.members_of(name_hash, never, name_flag::routed).empty() &&
       !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
     return;
   skipped_until_[static_cast<std::uint16_t>(name_hash)] = now + skipped_lifetime;

@@ -178,12 +178,13 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   // Updates may come in any order, so only one that takes the filter forward replaces it.
   const bool advances =
       !old || (active && !old->is_active()) || (is_route_kind(kind) && !old->is_route());
-  // These two steps also replace the filter, but it keeps its age.
+  // These three steps also replace the filter, but it keeps its age.
   const bool becomes_provisional =
       old && old->stage == FilterStage::inactive && stage == FilterStage::provisional;
   const bool joins_tree =
       old && old->kind == FilterKind::route_only && kind != FilterKind::route_only;
-  if (!advances && !becomes_provisional && !joins_tree) return;
+  const bool lists_members = entry.lists_members() && !(old && old->lists_members);
+  if (!advances && !becomes_provisional && !joins_tree && !lists_members) return;
   if (is_new && !has_room_for(kind)) {
     news.omitted_filters.push_back(entry.id());
     set_truncated(owner, true);
@@ -197,11 +198,16 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   if (!advances && !active && old->is_active()) filter.stage = FilterStage::active;
   if (old && old->kind != FilterKind::route_only && kind == FilterKind::route_only)
     filter.kind = FilterKind::route;
+  if (old && old->lists_members) filter.lists_members = true;
   Entry& stored = owner.filters[filter.id];
   if (!is_new) {
     index_.replace(filter, stored);
   } else if (index_.add(filter, stored)) {
     news.texts.push_back(filter);
+  }
+  if (lists_members) {
+    index_.change_listing_routes(stored.targets().hash, 1, now);
+    news.changed_names.push_back(stored.targets().hash);
   }
   const PeerDescriptor& peer = peers_[news.owner];
   stored.rank = filter.identity != 0 ? filter.identity : rank_of(peer, filter.id);
@@ -235,6 +241,7 @@ void Table::remove_filter(Owner& owner, std::uint64_t id) {
   }
   for (const Entry* other : entry.targets().subscribers)
     if (other->is_away() && succeeds(entry, *other)) other->has_returned = true;
+  if (entry.lists_members) index_.change_listing_routes(entry.targets().hash, -1, applied_at_);
   index_.remove(entry);
   owner.filters.erase(found);
 }
@@ -286,10 +293,10 @@ void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& ne
     return;
   }
   const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
-  // A membership also begins anew when it starts to need positions. Its age is corrected if an
+  // A membership also begins anew when it starts to read the streams. Its age is corrected if an
   // update after a gap has made it look younger than it is.
   const bool begins = (old_flags & name_flag::member) == 0 ||
-                      (old_flags & ~entry.flags() & name_flag::uncounted) != 0 ||
+                      (old_flags & ~entry.flags() & name_flag::routed) != 0 ||
                       since + age_error_max < known->second.since;
   if (begins && (entry.flags() & name_flag::member) != 0) {
     if (entry.age_ms() == 0) {
@@ -299,11 +306,10 @@ void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& ne
     }
   }
   const std::uint32_t added = entry.flags() & ~old_flags;
-  // A waiver ends because of a member with positions. If this peer learns of the end late, that
-  // member's entry may have come and gone unseen.
-  const bool missed_waivers_end =
-      entry.age_ms() != 0 && (old_flags & ~entry.flags() & name_flag::waived) != 0;
-  if ((added & name_flag::overtaken) != 0 || missed_waivers_end)
+  // This peer has not seen the member that is awaited, and may have bypassed the root meanwhile.
+  const bool missed_member = entry.age_ms() != 0 && (added & name_flag::awaited) != 0 &&
+                             !name_flag::reads_streams(old_flags);
+  if ((added & name_flag::overtaken) != 0 || missed_member)
     news.late_groups.emplace_back(entry.hash(), MonoTime::min());
   if (old_flags == 0 && entry.age_ms() != 0) news.late_groups.emplace_back(entry.hash(), since);
   if (((entry.age_ms() == 0 ? entry.flags() : added) & name_flag::resumed) != 0)

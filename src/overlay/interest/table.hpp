@@ -135,10 +135,10 @@ class Table {
     const NameCounts* counts = index_.find_name(name_hash);
     return !counts || counts->may_be_inbox;
   }
-  // As NameCounts::waived_until.
-  MonoTime waived_until(std::uint64_t name_hash) const {
+  // As NameCounts::bypassed_until.
+  MonoTime bypassed_until(std::uint64_t name_hash) const {
     const NameCounts* counts = index_.find_name(name_hash);
-    return counts ? counts->waived_until : MonoTime::min();
+    return counts ? counts->bypassed_until : MonoTime::min();
   }
   std::size_t names() const noexcept { return names_; }
 

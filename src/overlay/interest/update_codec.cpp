@@ -36,6 +36,7 @@ void write_filter(const Filter& filter, pb::Filter& to) {
   to.set_log(filter.log);
   to.set_identity(filter.identity);
   to.set_at_most_once(filter.at_most_once);
+  to.set_lists_members(filter.lists_members);
   to.set_kind(static_cast<std::uint32_t>(filter.kind));
   to.set_stage(static_cast<std::uint32_t>(filter.stage));
 }
@@ -64,7 +65,8 @@ Filter read_filter(const pb::Filter& entry) {
           .log = entry.log(),
           .identity = entry.identity(),
           .shares_channel = entry.shares_channel(),
-          .at_most_once = entry.at_most_once()};
+          .at_most_once = entry.at_most_once(),
+          .lists_members = entry.lists_members()};
 }
 
 }  // namespace canopy::interest

@@ -51,8 +51,7 @@ void Messaging::join(const GroupName& group, JoinOptions options,
   if (node_.refuse(done, &checked)) return;
   const auto kind = peer::classify_join(name, options);
   if (!kind) return done->fail(kind.error());
-  options.positions |= options.requests != 0 || options.last ||
-                       (options.resume_after && *options.resume_after != StreamPosition{});
+
   // Patterns take no anycasts. The room of a direct subscription is measured as for anycasts.
   if (options.pattern) options.accept_anycast = false;
   if (options.until) options.accept_anycast = false;  // they have no position

@@ -222,7 +222,7 @@ wire::Position Scribe::position(const Id& id) const {
   return group ? group->position() : wire::Position{};
 }
 
-void Scribe::expire_positions(const Id& id) {
+void Scribe::note_bypass(const Id& id) {
   const Group* group = parts_->table.find(id);
   if (group && group->standing() == Standing::root)
     parts_->recoveries->ledgers().note_bypass(*group, id);

@@ -137,7 +137,7 @@ class Scribe final : public pastry::Application {
   // The latest position of an ordered group.
   wire::Position position(const Id& group) const;
   // At the root of a best-effort group: resuming from any position so far gives an unknown loss.
-  void expire_positions(const Id& group);
+  void note_bypass(const Id& group);
   // At the root: whether all members have left the group at some time, and so may resume.
   bool was_left(const Id& group) const;
   // At the root: this message has bypassed the tree, and is the group's last one.

@@ -243,6 +243,7 @@ void Scribe::Parts::on(PeerRef from, wire::Publish& message) {
 }
 
 void Scribe::Parts::on(PeerRef from, wire::Multicast& message) {
+  table.neighbors.count_received(from, message);
   message.asking.within_ms = core.left_of(message.asking.within_ms);
   if (from && message.tracking.within_ms != 0) {
     message.tracking.within_ms =

@@ -207,7 +207,10 @@ struct Scribe::Parts final : Tree::Listener,
   }
   void on(PeerRef from, const wire::Orphaned& m) { tree.on_orphaned(from, m); }
   void on(PeerRef from, const wire::RootPathUpdate& m) { tree.on_root_path(from, m); }
-  void on(PeerRef from, const wire::TreeHeartbeat& m) { repair.on_heartbeat(from, m); }
+  void on(PeerRef from, const wire::TreeHeartbeat& m) {
+    const bool has_missed = repair.on_heartbeat(from, m);
+    if (has_missed) losses.link_broken(from);
+  }
   void on(PeerRef from, const wire::GroupSetPage& m) { repair.on_page(from, m); }
   void on(PeerRef from, const wire::PublishAck& m) { publisher.on_publish_ack(from, m); }
   void on(PeerRef, const wire::RootAddress& m) { publisher.on_root_address(m); }

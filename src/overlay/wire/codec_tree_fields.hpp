@@ -139,7 +139,8 @@ FIELDS_OF(RootPathUpdate) {
 }
 
 FIELDS_OF(TreeHeartbeat) {
-  SCALARS(parent_hash, parent_count, child_hash, child_count, parent_words);
+  SCALARS(parent_hash, parent_count, child_hash, child_count, parent_words, multicasts_sent,
+          shortfalls);
 }
 
 FIELDS_OF(GroupSetPage) {

@@ -154,6 +154,9 @@ struct TreeHeartbeat {
   // Where the sender is the parent: what the receiver has told it of members, and
   // was shown of them. 0: the sender does not say.
   std::uint32_t parent_words = 0;
+  // These are as in scribe::EdgeTally.
+  std::uint16_t multicasts_sent = 0;
+  std::uint8_t shortfalls = 0;
 };
 
 // After a mismatch: the groups in which the sender is the receiver's parent

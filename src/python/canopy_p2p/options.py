@@ -45,7 +45,6 @@ class PublishOptions(GroupOptions, total=False):
 class SubscribeOptions(GroupOptions, total=False):
     pattern: Flag
     confirm: Flag
-    no_positions: Flag
     until_end: Flag
     last: Flag
     presence: Flag

@@ -78,7 +78,7 @@ struct SubscriberRecord {
   bool is_slow = false;       // it may read a message seconds after its peer has got it
   bool is_live_only = false;  // its subscription has had another mode than durable
   bool has_resumed = false;
-  bool has_positions = true;
+  bool is_native = true;
   bool is_client = false;  // of a daemon, whose crash it survives
   bool is_remote = false;  // a client that lacks its daemon's rights
   MonoTime asked_at = {};

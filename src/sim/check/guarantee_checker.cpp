@@ -454,7 +454,7 @@ class GuaranteeChecker {
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent[received.number];
       if (!keeps_order(one, sent)) continue;
-      const std::uint64_t sender = one.has_positions ? 0 : sent.sender;
+      const std::uint64_t sender = one.is_native ? 0 : sent.sender;
       const std::size_t before = std::exchange(
           latest[{sent.node, sent.client, sender, &group(sent.name)}], received.number);
       // A publish that failed with its process may still wait at the root after a restart.

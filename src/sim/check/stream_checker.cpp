@@ -100,7 +100,7 @@ class StreamChecker {
   // failures.md: an outage can reorder the first messages of a filter, and those of a busy name
   // that changes between its tree and its routes.
   bool keeps_order(bool is_pattern) const {
-    if (one_.has_positions) return !is_pattern || !has_joined_in_outage(one_);
+    if (one_.is_native) return !is_pattern || !has_joined_in_outage(one_);
     return !has_joined_in_outage(one_) &&
            !(history_.diverts_routes && std::ranges::any_of(history_.faults, is_outage));
   }
@@ -112,8 +112,8 @@ class StreamChecker {
     });
     return has_failure &&
            std::ranges::any_of(history_.subscribers, [&](const SubscriberRecord& other) {
-             const bool has_filter = looks_like_pattern(other.name) || !other.has_positions ||
-                                     !other.queue_group.empty();
+             const bool has_filter =
+                 looks_like_pattern(other.name) || !other.is_native || !other.queue_group.empty();
              const bool overlaps =
                  pattern_matches(other.name, one_.name) || looks_like_pattern(one_.name);
              const bool shares_entry = other.node == one_.node && other.name == one_.name;
@@ -150,7 +150,7 @@ class StreamChecker {
   bool is_covered() const {
     const bool has_stayed = one_.ended_at == never && one_.late_returns.empty();
     return has_stayed && !one_.may_drop && !one_.is_unawaited &&
-           (one_.has_positions || !one_.has_resumed) && !has_long_outage(history_) &&
+           (one_.is_native || !one_.has_resumed) && !has_long_outage(history_) &&
            !has_joined_in_outage(one_);
   }
 
@@ -168,7 +168,7 @@ class StreamChecker {
     for (const ReceivedRecord& received : one_.received) {
       const SentRecord& sent = history_.sent[received.number];
       if (!is_owed(sent) || copies_[received.number] > 1) continue;
-      const std::uint64_t sender = one_.has_positions ? 0 : sent.sender;
+      const std::uint64_t sender = one_.is_native ? 0 : sent.sender;
       const Stream stream{sent.node, sent.client, sender, created(sent.name)};
       const std::size_t before = std::exchange(latest[stream], received.number);
       if (before > received.number)

@@ -56,7 +56,7 @@ struct SubscriberSetup {
   bool presence = false;
   std::size_t batch = 1024;  // events for each receive
   Duration pause = {};       // after each receive
-  bool positions = true;
+  bool native = true;        // otherwise it is a NATS client, which takes a route
   bool last = false;
   bool direct = false;
   std::string token = {};

@@ -13,7 +13,7 @@ RecordedSubscriber::RecordedSubscriber(PeerCluster& cluster, NodeIndex node,
   record_.queue_group = setup_.queue_group;
   record_.token = setup_.token;
   record_.replays = setup_.replays;
-  record_.has_positions = setup_.positions;
+  record_.is_native = setup_.native;
   record_.responds = setup_.requests != 0;
   record_.takes_to_one = !setup_.resumes;
   record_.is_slow = setup_.pause != Duration::zero();
@@ -37,8 +37,7 @@ JoinOptions RecordedSubscriber::join_options() const {
                       .presence = setup_.presence,
                       .flow = setup_.flow,
                       .pattern = looks_like_pattern(record_.name),
-                      .queue_group = setup_.queue_group,
-                      .positions = setup_.positions};
+                      .queue_group = setup_.queue_group};
   options.last = setup_.last;
   options.until_end = setup_.until_end;
   options.direct = setup_.direct;

@@ -7,6 +7,13 @@
 
 namespace canopy::sim {
 
+namespace {
+
+// A NATS client's limits are in bytes, and the setup's are in messages.
+constexpr std::size_t typical_message_bytes = 128;
+
+}  // namespace
+
 struct VirtualSubscriber::Session {
   detail::SubscriptionState& queue() const { return detail::SubscriptionState::of(subscription); }
 
@@ -24,10 +31,26 @@ void VirtualSubscriber::join() {
   JoinOptions options = join_options();
   if (setup_.resumes && setup_.has_cursor) options.cursor = cursor_;
   if (!options.pattern && options.queue_group.empty()) options.resume_after = position_;
+  if (!setup_.native && options.queue_group.empty() && !options.direct && !options.last &&
+      options.requests == 0) {
+    const bool is_limited = setup_.queue_messages_max < SubscriberSetup().queue_messages_max;
+    nats_ = std::make_shared<NatsReader>(
+        is_limited ? setup_.queue_messages_max * typical_message_bytes : options.queue_bytes_max);
+    options.shared_room = nats_->room();
+  }
   const auto joined = [this](boost::system::error_code error, Subscription subscription) {
     if (error) return end(error);
-    note_joined(subscription.mode());
+    const GroupMode mode = subscription.mode();
     session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
+    if (session_->queue().known_to == detail::KnownTo::all) {
+      note_joined(mode);
+    } else if (PeerProcess* process = cluster_.processes_[record_.node]) {
+      // After a head start, a NATS client's flush waits for the rest of the join.
+      process->peer().messaging().head_starts().when_complete(
+          [this, mode, session = std::weak_ptr(session_)] {
+            if (!session.expired()) note_joined(mode);
+          });
+    }
     session_->queue().returns = setup_.resumes;
     session_->queue().keep_cursor();
     // A client reports these itself (node/client/connection/resume_point.hpp).
@@ -114,16 +137,25 @@ void VirtualSubscriber::receive() {
     if (const auto* message = std::get_if<Message>(&event); message && message->request)
       reply(*message);
   }
+  if (nats_) {
+    auto events = nats_->read(session_->queue(), setup_.batch * typical_message_bytes,
+                              [this] { receive_after({}); });
+    if (!events.empty()) take(std::move(events));
+    return;
+  }
   const auto received = [this](boost::system::error_code error, std::vector<canopy::Event> events) {
-    if (error) return;  // it has left
-    for (const canopy::Event& event : events) {
-      const auto* detached = std::get_if<Detached>(&event);
-      detached ? end(detached->reason) : note(event);
-    }
-    session_->events = std::move(events);
-    receive_after(setup_.pause);
+    if (!error) take(std::move(events));  // Otherwise it has left.
   };
   session_->queue().receive(setup_.batch, promise_to<std::vector<canopy::Event>>(received));
+}
+
+void VirtualSubscriber::take(std::vector<canopy::Event> events) {
+  for (const canopy::Event& event : events) {
+    const auto* detached = std::get_if<Detached>(&event);
+    detached ? end(detached->reason) : note(event);
+  }
+  session_->events = std::move(events);
+  receive_after(setup_.pause);
 }
 
 // The reply repeats the request.

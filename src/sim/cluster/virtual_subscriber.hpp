@@ -2,6 +2,7 @@
 // requests, and resumes when it is told to. PeerCluster owns it.
 #pragma once
 
+#include "sim/cluster/nats_reader.hpp"
 #include "sim/cluster/recorded_subscriber.hpp"
 
 namespace canopy::sim {
@@ -31,9 +32,12 @@ class VirtualSubscriber final : public RecordedSubscriber {
   void end(boost::system::error_code error = {});
   void receive_after(Duration delay);
   void receive();
+  void take(std::vector<canopy::Event> events);
+
   void reply(const Message& request);
 
   std::shared_ptr<Session> session_;  // from a join's completion to the last event
+  std::shared_ptr<NatsReader> nats_;  // It is null unless the subscription may take a route.
   std::optional<StreamPosition> position_;
   std::string cursor_;
   MonoTime jobs_wait_until_ = never;  // while it is away

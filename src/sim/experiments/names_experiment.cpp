@@ -68,8 +68,8 @@ class NamesRun {
     while (options_.subscribers != 0 && nodes.size() > options_.subscribers)
       std::erase(nodes, NodeIndex{nodes[random_.below(nodes.size())]});
     for (const NodeIndex node : nodes)
-      readers_.emplace_back(
-          name, &cluster_.subscribe(node, text_of(name), {.positions = !options_.routes}));
+      readers_.emplace_back(name,
+                            &cluster_.subscribe(node, text_of(name), {.native = !options_.routes}));
     weights_.push_back((name == 0 ? 0 : weights_.back()) + 1.0 / (name + 1));
     cluster_.run_for(options_.peers * 1ms);
   }
@@ -78,7 +78,8 @@ class NamesRun {
     for (NodeIndex from = 0; from < options_.peers; ++from)
       for (NodeIndex to = 0; to < options_.peers; ++to)
         if (cluster_.simulation().links().backlog(from, to) > 1000) return false;
-    return std::ranges::all_of(readers_, [](const auto& one) { return one.second->is_reading(); });
+    return std::ranges::all_of(
+        readers_, [](const auto& one) { return one.second->record().joined_at != never; });
   }
 
   // Returns the most bytes that a peer has sent after the warm-up.

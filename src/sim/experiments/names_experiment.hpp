@@ -24,7 +24,7 @@ struct NamesOptions {
   std::uint32_t message_bytes = 2000;
   bool zipf = false;
   bool shared = false;  // each message has a random publisher
-  bool routes = false;  // subscribers need no positions, and a publisher is one sender
+  bool routes = false;  // subscribers are NATS clients, and a publisher is one sender
   bool ordered = false;
   std::function<void(PeerCluster&, std::uint32_t second)> each_second = {};  // for faults
 };

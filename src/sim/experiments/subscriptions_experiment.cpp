@@ -141,14 +141,14 @@ class SubscriptionsRun {
 
   void start_agent(NodeIndex node) {
     const bool is_plain = options_.workload == Workload::groups;
-    const SubscriberSetup setup{.positions = is_plain};
+    const SubscriberSetup setup{.native = is_plain};
     listeners_.push_back(&subscribe(node, "all", setup));
     for (int service = 0; service < 10; ++service)
       subscribe(node, fmt::format("svc.{}.{}", node, service), setup);
     subscribe(node, fmt::format("host.{}.{}", node, is_plain ? "all" : ">"), setup);
     subscribe(node, fmt::format("_INBOX.h{}.{}", node, is_plain ? "all" : "*"),
-              {.positions = is_plain, .direct = !is_plain});
-    subscribe(node, "jobs", {.queue_group = is_plain ? "" : "workers", .positions = is_plain});
+              {.native = is_plain, .direct = !is_plain});
+    subscribe(node, "jobs", {.queue_group = is_plain ? "" : "workers", .native = is_plain});
   }
 
   // A client cannot leave before its join has completed.
@@ -178,7 +178,7 @@ class SubscriptionsRun {
       cluster_.after(span_of(static_cast<double>(number) / options_.rate), [this, number] {
         leave_after(span_of(options_.lifetime_seconds),
                     subscribe(any_peer(), fmt::format("session.{}.>", number),
-                              {.positions = number % 2 == 0}));
+                              {.native = number % 2 == 0}));
       });
     }
     return span_of(options_.churn_seconds);

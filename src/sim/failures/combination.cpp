@@ -9,7 +9,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::array subscriber_names{"plain", "ordered",   "durable", "no-positions", "pattern",
+constexpr std::array subscriber_names{"plain", "ordered",   "durable", "nats",  "pattern",
                                       "queue", "responder", "last",    "bridge"};
 constexpr std::array event_names{"stop",     "kill",        "new-root",  "rolling-restart",
                                  "pause",    "cut",         "stall",     "split",

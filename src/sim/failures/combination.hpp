@@ -14,7 +14,7 @@ enum class Subscriber : std::uint8_t {
   plain,
   ordered,
   durable,
-  no_positions,
+  nats,
   pattern,
   queue,
   responder,
@@ -55,7 +55,7 @@ struct Combination {
   // The second layout of each target. The publisher's or the subscriber's peer is also the root,
   // and the bystander is the root of the interest table. A root that is hit has only one
   // subscriber, unless it is the publisher's peer. For the other targets, the other subscriber
-  // makes the opposite choice about positions.
+  // is a NATS client if the first is native, and the other way round.
   bool variant = false;
 
   bool is_outage() const { return event >= Event::pause; }

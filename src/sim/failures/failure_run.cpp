@@ -115,9 +115,8 @@ class FailureRun {
     const SubscriberSetup setup{
         .queue_group = is(Subscriber::queue) ? "workers" : "",
         .requests = is(Subscriber::responder) ? 1024U : 0U,
-        .resumes =
-            !is(Subscriber::responder) && !is(Subscriber::no_positions) && !is(Subscriber::last),
-        .positions = !is(Subscriber::no_positions) && !is(Subscriber::last)};
+        .resumes = !is(Subscriber::responder) && !is(Subscriber::nats) && !is(Subscriber::last),
+        .native = !is(Subscriber::nats) && !is(Subscriber::last)};
     const auto join = [this](NodeIndex node, const SubscriberSetup& options) {
       const char* name = is(Subscriber::pattern) ? stream_pattern : stream_name;
       VirtualSubscriber* subscriber = &cluster_.subscribe(node, name, options);
@@ -128,9 +127,9 @@ class FailureRun {
         has_variant(Target::root) || (has_variant(Target::subscriber) && !shares_work());
     if (!is_alone || case_.event == Event::rolling_restart) {
       SubscriberSetup other = setup;
-      other.positions ^= case_.variant && (case_.target == Target::other_subscriber ||
-                                           case_.target == Target::forwarder ||
-                                           case_.event == Event::rolling_restart);
+      other.native ^= case_.variant &&
+                      (case_.target == Target::other_subscriber ||
+                       case_.target == Target::forwarder || case_.event == Event::rolling_restart);
       other_subscriber_ = join(other_, other);
     }
     subscriber_ = join(home_, setup);

@@ -21,7 +21,7 @@ bool is_death(const Combination& run) {
 bool is_unnoticeable(const Combination& run) {
   if (run.target == Target::subscriber || run.hits_several()) return false;
   if (run.target == Target::bystander || (!run.is_outage() && !is_death(run))) return true;
-  return run.subscriber == Subscriber::no_positions && run.target != Target::publisher &&
+  return run.subscriber == Subscriber::nats && run.target != Target::publisher &&
          !run.begins_in_outage();
 }
 
@@ -41,7 +41,7 @@ bool may_report(const Combination& run) {
   if (run.subscriber == Subscriber::durable || is_unnoticeable(run)) return false;
   if (may_lose(run) || run.shares_work()) return true;
   if (run.subscriber == Subscriber::ordered && run.hits_root()) return run.target != Target::root;
-  if (run.subscriber == Subscriber::no_positions && is_death(run) && run.hits_root()) return true;
+  if (run.subscriber == Subscriber::nats && is_death(run) && run.hits_root()) return true;
   return is_death(run) && run.target == Target::publisher;
 }
 

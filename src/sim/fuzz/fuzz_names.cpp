@@ -183,7 +183,7 @@ class CreatedNamesRun {
   // The joins of a peer share its membership, so they must not mix tokens. For each group, a third
   // of the peers show the current token, a third the previous one, and the rest none.
   void subscribe(NodeIndex node, std::size_t group) {
-    SubscriberSetup setup{.positions = random_.chance(0.5)};
+    SubscriberSetup setup{.native = random_.chance(0.5)};
     const bool is_pattern = random_.chance(0.1);
     if (random_.chance(0.25)) setup.queue_group = "q";
     const std::size_t age = (node + 3 - group % 3) % 3;
@@ -274,7 +274,7 @@ class CreatedNamesRun {
     if (!group ||
         admits(model_.possible_versions(*group, sent.sent_at, received.at), subscriber.token))
       return;
-    std::string way = subscriber.has_positions ? "join" : "route";
+    std::string way = subscriber.is_native ? "join" : "route";
     if (!subscriber.queue_group.empty()) way = "queue group";
     if (subscriber.name == "*") way += " with a pattern";
     report(

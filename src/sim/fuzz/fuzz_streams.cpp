@@ -89,13 +89,13 @@ class StreamsRun : FuzzChoices {
     cluster_.after(up_to(pause_max), [=, this] { publish(node, name, pause_max, phase_end); });
   }
 
-  // A subscriber without positions comes and goes, and with it a route.
+  // A NATS client comes and goes, and with it a route.
   void change_visitor() {
     if (visitor_ && visitor_->is_reading()) visitor_->leave();
     if (cluster_.now() >= streams_until_) return;
     const NodeIndex node = any_node();
     if (random_.chance(0.5) && cluster_.serves(node))
-      visitor_ = &cluster_.subscribe(node, pick(texts), {.positions = false});
+      visitor_ = &cluster_.subscribe(node, pick(texts), {.native = false});
     cluster_.after(1s + up_to(8s), [this] { change_visitor(); });
   }
 

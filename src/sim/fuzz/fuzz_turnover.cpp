@@ -169,7 +169,7 @@ class TurnoverRun {
       if (!cluster_.serves(node)) continue;
       const std::size_t group = random_.below(model_.size() / 2);
       if (random_.chance(0.05)) change(node, group);
-      if (random_.chance(0.1)) model_.join(node, group, {.positions = random_.chance(0.7)});
+      if (random_.chance(0.1)) model_.join(node, group, {.native = random_.chance(0.7)});
     }
   }
 

@@ -224,20 +224,19 @@ class WholeRun : FuzzChoices {
         [[fallthrough]];
       default: setup.resumes = name != "a.secret" && random_.chance(0.7);
     }
-    setup.positions = setup.resumes || !route_random_.chance(route_share_);
-    if (!setup.positions && setup.queue_group.empty() && !setup.replays &&
-        route_random_.chance(0.4)) {
+    setup.native = setup.resumes || !route_random_.chance(route_share_);
+    if (!setup.native && setup.queue_group.empty() && !setup.replays && route_random_.chance(0.4)) {
       name = names.at(route_random_.below(joined_names));
       setup.requests = 0;
     }
     // Half of the patterns and workers reconnect too.
-    if (setup.positions && (looks_like_pattern(name) || !setup.queue_group.empty()))
+    if (setup.native && (looks_like_pattern(name) || !setup.queue_group.empty()))
       setup.resumes = subscribers_.size() % 2 == 0;
     add_subscriber(node, name, setup);
   }
 
   void add_subscriber(NodeIndex node, const std::string& name, const SubscriberSetup& setup) {
-    if (!clients_.subscribe(name, setup))
+    if (!setup.native || !clients_.subscribe(name, setup))
       subscribers_.push_back(&cluster_.subscribe(node, name, setup));
   }
 
@@ -279,11 +278,11 @@ class WholeRun : FuzzChoices {
   // to a carrier or the tree, and from a direct path to the root.
   void send_bursts() {
     const auto publisher = static_cast<NodeIndex>(load_random_.below(cluster_.size()));
-    const bool positions = load_random_.chance(0.4);
-    const std::string name = positions ? "direct" : "routed";
-    for (std::uint64_t count = 1 + load_random_.below(positions ? 1 : 4); count > 0; --count) {
+    const bool native = load_random_.chance(0.4);
+    const std::string name = native ? "direct" : "routed";
+    for (std::uint64_t count = 1 + load_random_.below(native ? 1 : 4); count > 0; --count) {
       const auto node = static_cast<NodeIndex>((publisher + count) % cluster_.size());
-      subscribers_.push_back(&cluster_.subscribe(node, name, {.positions = positions}));
+      subscribers_.push_back(&cluster_.subscribe(node, name, {.native = native}));
       if (load_random_.chance(0.5))
         cluster_.simulation().links().set_rates(node, {link_rate, link_rate / 4});
     }

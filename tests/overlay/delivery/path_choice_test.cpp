@@ -19,45 +19,52 @@ struct PathCase {
   bool has_pattern = false;
   bool uses_routes = true;
   bool counts_members = false;
+  bool lists_members = true;
   State state = State::current;
   std::string name = "orders.eu";
 };
 
 constexpr std::uint32_t joined = flag::known | flag::member;
-constexpr std::uint32_t waived = joined | flag::uncounted | flag::waived;
+constexpr std::uint32_t routed = joined | flag::routed;
 
 TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
   using enum Path;
   using enum RouteState;
   const PathCase cases[] = {
-      {"nothing is known", group, needs_positions},
+      {"nothing is known", group, none},
       {.what = "only a pattern", .path = filters, .reason = unknown, .has_pattern = true},
       {.what = "a pattern and a member",
        .path = both,
-       .reason = needs_positions,
+       .reason = none,
        .flags = joined,
        .has_pattern = true},
-      {"only routes", filters, direct, 3, waived},
-      {"the root has not waived its copies", both, mixed, 3, joined | flag::uncounted},
-      {"a member needs positions", both, mixed, 3, joined | flag::waived},
-      {"the most routes", filters, direct, route_peers_max, waived},
-      {"one route more", both, too_many_members, route_peers_max + 1, waived},
-      {"a created group", created_group, created, 3, waived | flag::created},
+      {"only routes", filters, direct, 3, routed},
+      {.what = "the table may lack members",
+       .path = both,
+       .reason = direct,
+       .routes = 3,
+       .flags = routed,
+       .lists_members = false},
+      {"a member is native", both, direct, 3, joined},
+      {"a native member may resume", both, direct, 3, routed | flag::awaited},
+      {"the most routes", filters, direct, route_peers_max, routed},
+      {"one route more", both, too_many_members, route_peers_max + 1, routed},
+      {"a created group", created_group, created, 3, routed | flag::created},
       {.what = "routes are forbidden",
        .path = both,
        .reason = disabled,
        .routes = 3,
-       .flags = waived,
+       .flags = routed,
        .uses_routes = false},
       {.what = "members are counted",
        .path = both,
-       .reason = mixed,
+       .reason = direct,
        .routes = 3,
-       .flags = waived,
+       .flags = routed,
        .counts_members = true},
       {.what = "roots check every name",
        .path = group,
-       .reason = needs_positions,
+       .reason = none,
        .has_pattern = true,
        .state = State::guarded},
       {.what = "an inbox", .path = filters, .reason = unknown, .name = "_INBOX.a"},
@@ -82,15 +89,16 @@ TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
       index.change_name(interest::hash_name("c", one.name), 0, one.flags, {});
       index.set_root(interest::hash_name("c", one.name), PeerRef(7));
     }
+    if (one.routes != 0 && one.lists_members)
+      index.change_listing_routes(interest::hash_name("c", one.name), 1, {});
     interest::Matches matches;
     index.match("c", one.name, matches);
-    const Way way = choose_path(index, "c", one.name, matches, one.counts_members,
-                                MonoTime(std::chrono::hours(1)));
+    const Way way = choose_path(index, "c", one.name, matches, one.counts_members);
     EXPECT_EQ(way.path, one.path);
     EXPECT_EQ(way.reason, one.reason);
-    EXPECT_EQ(way.routed, one.reason == direct || one.reason == mixed);
+    EXPECT_EQ(way.routed, one.reason == direct);
     EXPECT_EQ(way.skips_group(), one.reason == unknown);
-    EXPECT_EQ(way.bypassed_root == PeerRef(7), one.reason == direct);
+    EXPECT_EQ(way.bypassed_root == PeerRef(7), one.reason == direct && one.path == filters);
   }
 }
 

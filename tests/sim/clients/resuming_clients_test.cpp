@@ -115,16 +115,6 @@ TEST_F(ResumingClients, AReplayKeepsItsEndIfItsDaemonCrashesRightAfterTheJoin) {
   EXPECT_FALSE(reader.is_reading());
 }
 
-TEST_F(ResumingClients, OneWithoutPositionsIsToldOfItsAbsence) {
-  const ClientSubscriber& reader = subscribe(remote({2, 3}), "g", {.positions = false});
-  end_daemon(2, Ending::kill);
-  cluster->run_for(5s);
-  ASSERT_EQ(reader.record().losses.size(), 1U);
-  EXPECT_EQ(reader.record().losses.front().cause, LossCause::not_subscribed);
-  cluster->send(1, {"g"});
-  run_until([&] { return numbers(reader).size() == 1; });
-}
-
 TEST_F(ResumingClients, ARollingRestartLosesNothing) {
   std::vector<const ClientSubscriber*> readers;
   for (const char* name : {"a.x", "a.*"}) {

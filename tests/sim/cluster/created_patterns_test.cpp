@@ -99,8 +99,8 @@ TEST_F(CreatedPatterns, HaveOneStreamForEachPublishingPeerInTheirCursor) {
 TEST_F(CreatedPatterns, GetOnlyTheGroupsThatAdmitTheirPeer) {
   start(5);
   ASSERT_FALSE(cluster->create(0, "a.secret", {.admitted = {home}}));
-  const std::array admitted{&join(home, "a.*"), &join(home, "a.*", {.positions = false})};
-  const std::array others{&join(3, "a.*"), &join(3, "a.*", {.positions = false}), &join(3, "a.>")};
+  const std::array admitted{&join(home, "a.*"), &join(home, "a.*", {.native = false})};
+  const std::array others{&join(3, "a.*"), &join(3, "a.*", {.native = false}), &join(3, "a.>")};
   cluster->send(1, {"a.secret", "a.open", "a.secret"});
   cluster->run_for(1s);
   cluster->send(1, {"a.secret"}, {.kind = SendKind::request_to_all});
@@ -128,7 +128,7 @@ TEST_F(CreatedPatterns, MatchOnlyCreatedGroupsIfCreatorsAreLimited) {
       std::make_shared<const wire::Grant>(wire::Grant{false, {creator}});
   start(5);
   ASSERT_FALSE(cluster->create(0, "a.created", {}));
-  const std::array readers{&join(2, "a.*"), &join(3, "a.>", {.positions = false})};
+  const std::array readers{&join(2, "a.*"), &join(3, "a.>", {.native = false})};
   cluster->send(1, {"a.other", "a.created"});
   cluster->run_for(1s);
   for (const char* name : {"a.other", "a.created"})
@@ -196,12 +196,12 @@ class TokenPatterns : public CreatedPatterns {
 };
 
 TEST_F(TokenPatterns, OnOnePeerEachHaveTheirOwnRights) {
-  for (const bool positions : {true, false}) {
+  for (const bool native : {true, false}) {
     admit(first);
     const std::size_t start = sent().size();
-    const auto& with_first = join(home, "*", {.positions = positions, .token = first});
-    const auto& with_second = join(home, "*", {.positions = positions, .token = second});
-    const auto& without = join(home, "*", {.positions = positions});
+    const auto& with_first = join(home, "*", {.native = native, .token = first});
+    const auto& with_second = join(home, "*", {.native = native, .token = second});
+    const auto& without = join(home, "*", {.native = native});
     send(first);
     send(second);  // The root refuses it.
     admit(second);

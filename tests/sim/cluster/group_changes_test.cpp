@@ -61,7 +61,9 @@ class GroupChanges : public ClusterFixture {
     const NodeIndex root =
         add({.place = {random.unit() * extent, 0}, .id = PeerCluster::id_of("a")});
     if (change != Change::order && cluster->create(0, "a", {})) return false;
-    for (const NodeIndex node : {2, 3}) join(node, "a", {.positions = random.chance(0.6)});
+    // The subscription of a NATS client outlasts a deletion.
+    for (const NodeIndex node : {2, 3})
+      join(node, "a", {.native = random.chance(0.6) || change == Change::remove});
     keep_publishing();
     cluster->run_for(Duration(random.below(3'000'000)));
     if (victim == Victim::restarting_root) {
@@ -138,7 +140,7 @@ class GroupLives : public GroupChanges {
     while (cluster->size() < 7) add({.place = {random.unit() * extent, 0}});
     std::vector<const VirtualSubscriber*> filters;
     if (has_filters)
-      filters = {&join(2, "*", {.positions = random.chance(0.5)}),
+      filters = {&join(2, "*", {.native = random.chance(0.5)}),
                  &join(4, "a", {.queue_group = "q"})};
     keep_publishing();
     for (int life = 0; life < 3; ++life) {

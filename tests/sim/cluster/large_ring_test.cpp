@@ -208,7 +208,7 @@ TEST_F(LargeRing, APublisherThatGetsEverythingLateReportsNothingForOtherNames) {
   const NodeIndex publisher = other_leaf(owner);
   join(publisher, "svc.>", {.direct = true});
   join(publisher, "_INBOX.>", {.direct = true});
-  const auto& routed = cluster->subscribe(owner, "svc.a", {.positions = false});
+  const auto& routed = cluster->subscribe(owner, "svc.a", {.native = false});
   const auto& counted = cluster->subscribe(owner, "svc.b");
   cluster->stall_links_to(publisher, 2400ms);
   for (int step = 0; step < 30; ++step) {
@@ -262,8 +262,8 @@ TEST_F(LargeRing, FurtherRoutesJoinTheirTreesOnlyIfManyPeersHaveThem) {
   };
   for (NodeIndex node = 0; node < peers; ++node) {
     for (int count = 0; count < 20; ++count)
-      cluster->subscribe(node, host(node, std::to_string(count) + ".>"), {.positions = false});
-    hosts.push_back(&cluster->subscribe(node, "all.>", {.positions = false}));
+      cluster->subscribe(node, host(node, std::to_string(count) + ".>"), {.native = false});
+    hosts.push_back(&cluster->subscribe(node, "all.>", {.native = false}));
   }
   run_until([&] { return std::ranges::all_of(hosts, &VirtualSubscriber::is_reading); });
   EXPECT_FALSE(in_tree(1, "all.>"));
@@ -276,8 +276,8 @@ TEST_F(LargeRing, FurtherRoutesJoinTheirTreesOnlyIfManyPeersHaveThem) {
 TEST_F(ClusterFixture, APeerWithVeryManyRoutesJoinsNoMoreTrees) {
   start(3);
   for (int count = 0; count < 1024; ++count)
-    cluster->subscribe(1, "w." + std::to_string(count) + ".>", {.positions = false});
-  const auto& treeless = join(1, "w.last.>", {.positions = false});
+    cluster->subscribe(1, "w." + std::to_string(count) + ".>", {.native = false});
+  const auto& treeless = join(1, "w.last.>", {.native = false});
   const Id tree =
       scribe::group_id(scribe::filter_group(PeerCluster::full_name("w.last.>")), Id::bits);
   EXPECT_FALSE(cluster->simulation().peer(1).scribe().view(tree));

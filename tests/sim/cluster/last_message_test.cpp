@@ -54,7 +54,7 @@ TEST_F(LastMessage, IsNotAReplacedOneAfterTheCrashOfARoutesPeer) {
       SCOPED_TRACE(testing::Message() << restarts << ", " << pause / 1ms << " ms");
       start(4);
       add_root(PeerCluster::id_of("cfg"));
-      join(2, "cfg", {.positions = false});
+      join(2, "cfg", {.native = false});
       cluster->run_for(20s);
       cluster->send(1, {"cfg"}, {.ack = Ack::members});
       cluster->run_for(20s);

@@ -92,7 +92,7 @@ TEST_F(MovedSubscribers, APatternThatWasUnknownForAMomentIsTold) {
 TEST_F(MovedSubscribers, AMemberIsToldIfAPublisherHasKeptBypassingTheRoot) {
   start(6);
   add_root(PeerCluster::id_of("news.x"));
-  join(5, "news.x", {.positions = false});
+  join(5, "news.x", {.native = false});
   publish_for(8s, 5, "news.x");
   cluster->cut({5}, 3s);
   VirtualSubscriber& subscriber = join(1, "news.x", {.resumes = true});

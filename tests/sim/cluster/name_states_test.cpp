@@ -29,7 +29,7 @@ TEST_F(NameStates, PatternsQueueGroupsAndLogsGetEverythingAcrossADeletion) {
     start(5);
     ASSERT_FALSE(cluster->create(0, "log", {.mode = GroupMode::durable, .subjects = "a.>"}));
     ASSERT_FALSE(cluster->create(0, "a.x", {mode}));
-    const std::array readers{&join(2, "a.*"), &join(3, "a.>", {.positions = false}),
+    const std::array readers{&join(2, "a.*"), &join(3, "a.>", {.native = false}),
                              &join(4, "a.x", {.queue_group = "q"}), &join(2, "log")};
     stream(1, "a.x", 600);
     cluster->run_for(1s);
@@ -163,14 +163,14 @@ TEST_F(NameStates, TheLastMessageOfASubjectDoesNotWaitForARootToRecover) {
 }
 
 TEST_F(NameStates, APatternThatWasAwayGivesNoStaleLastMessage) {
-  for (const bool positions : {false, true}) {
+  for (const bool native : {false, true}) {
     start(4);
-    auto& pattern = join(2, "door.*", {.positions = positions});
+    auto& pattern = join(2, "door.*", {.native = native});
     publish_for(100ms, 1, "door.1");
     pattern.leave();
     cluster->run_for(1s);
     publish_for(100ms, 1, "door.1");
-    join(2, "door.*", {.positions = positions});
+    join(2, "door.*", {.native = native});
     publish_for(100ms, 1, "door.2");
     EXPECT_EQ(last_of("door.1"), Numbers{});
     EXPECT_EQ(last_of("door.2"), Numbers{2});
@@ -182,7 +182,7 @@ TEST_F(NameStates, ARouteRepeatsNothingWhenItsGroupBecomesDurable) {
   start(3);
   add_root(PeerCluster::id_of("a"));
   const NodeIndex distant = add({.place = {600, 0}});
-  const std::array readers{&join(1, "a"), &join(distant, "a", {.positions = false})};
+  const std::array readers{&join(1, "a"), &join(distant, "a", {.native = false})};
   stream(distant, "a", 400);
   cluster->run_for(500ms);
   ASSERT_FALSE(cluster->create(2, "a", {GroupMode::durable}));

@@ -76,8 +76,8 @@ TEST_F(OverlappingFaults, ARouteIsToldIfItsPublisherDiesEarlyInAnOutageOfALargeR
   for (NodeIndex publisher = 2; publisher < 8; ++publisher) {
     SCOPED_TRACE(publisher);
     start(40);
-    const VirtualSubscriber& subscriber = join(1, "news", {.positions = false});
-    join(9, "news", {.positions = false});
+    const VirtualSubscriber& subscriber = join(1, "news", {.native = false});
+    join(9, "news", {.native = false});
     publish_for(9s, publisher, "news");
     cluster->cut({1}, 10s);
     cluster->send(publisher, {"news"});
@@ -90,16 +90,16 @@ TEST_F(OverlappingFaults, ARouteIsToldIfItsPublisherDiesEarlyInAnOutageOfALargeR
 }
 
 TEST_F(OverlappingFaults, ANewSubscriptionOnThePublishersSideCostsTheOtherSideNothing) {
-  for (const auto& [text, positions] : {std::pair{"a.*", true}, {"a.*", false}, {"a.x", false}}) {
+  for (const auto& [text, native] : {std::pair{"a.*", true}, {"a.*", false}, {"a.x", false}}) {
     for (const Duration delay : {0s, 2s, 8s}) {
-      SCOPED_TRACE(testing::Message() << text << " " << positions << " " << delay / 1s);
+      SCOPED_TRACE(testing::Message() << text << " " << native << " " << delay / 1s);
       start(8);
       add_root(PeerCluster::id_of("a.x"));
       const VirtualSubscriber& beyond = join(3, "a.x");
       publish_for(2s, 1, "a.x");
       cluster->cut({1, 2}, 20s);
       publish_for(delay, 1, "a.x");
-      cluster->subscribe(2, text, {.positions = positions});
+      cluster->subscribe(2, text, {.native = native});
       publish_for(40s, 1, "a.x");
       expect_all_in_order(beyond);
       TearDown();

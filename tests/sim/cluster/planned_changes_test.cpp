@@ -70,7 +70,7 @@ using DivertedRoute = ClusterFixture;
 
 TEST_F(DivertedRoute, IsNotUsedAgainWhileItsMessagesWaitForTheTree) {
   start(4);
-  const VirtualSubscriber& routed = join(1, "a.>", {.positions = false});
+  const VirtualSubscriber& routed = join(1, "a.>", {.native = false});
   VirtualSubscriber& slow = join(2, "a.>", {.queue_messages_max = 4, .flow = FlowPolicy::wait});
   limit_links(2'000'000);
   slow.stall(20s);
@@ -86,7 +86,7 @@ TEST_F(DivertedRoute, IsNotUsedAgainWhileItsMessagesWaitForTheTree) {
 TEST_P(PlannedChanges, AReportOutlivesAPublisherThatIsTheTablesRoot) {
   start(4);
   const NodeIndex publisher = add_root(scribe::table_group_id());
-  const VirtualSubscriber& subscriber = join(2, "a.>", {.positions = false});
+  const VirtualSubscriber& subscriber = join(2, "a.>", {.native = false});
   publish_for(2s, publisher, "a.x");
   cluster->cut({2}, 10s);
   publish_for(6s, publisher, "a.x");
@@ -103,12 +103,12 @@ TEST_P(QuickRestart, ANewRouteIsKnownToPeersThatHaveYetToRejoinTheTablesTree) {
   start(4);
   const NodeIndex node = add_root(scribe::table_group_id());
   add_root(PeerCluster::id_of("a.x"));
-  const VirtualSubscriber& elsewhere = join(2, "a.x", {.positions = false});
+  const VirtualSubscriber& elsewhere = join(2, "a.x", {.native = false});
   cluster->run_for(8s + GetParam() * 200ms);
   cluster->kill(node);
   cluster->restart(node);
   run_until([&] { return cluster->serves(node); });
-  const VirtualSubscriber& subscriber = join(node, "a.x", {.positions = false});
+  const VirtualSubscriber& subscriber = join(node, "a.x", {.native = false});
   publish_for(3s, 1, "a.x");
   expect_all_in_order(elsewhere);
   expect_all_in_order(subscriber);
@@ -116,11 +116,11 @@ TEST_P(QuickRestart, ANewRouteIsKnownToPeersThatHaveYetToRejoinTheTablesTree) {
 
 using LateSubscriber = ClusterFixture;
 
-TEST_F(LateSubscriber, WithoutPositionsIsPassedOverAsSoonAndStillGetsItsMessages) {
+TEST_F(LateSubscriber, ANatsClientIsPassedOverAsSoonAndStillGetsItsMessages) {
   start(4);
   add_root(PeerCluster::id_of("lamp"));
   join(1, "lamp");
-  const VirtualSubscriber& late = join(2, "lamp", {.positions = false});
+  const VirtualSubscriber& late = join(2, "lamp", {.native = false});
   publish_for(4s, 0, "lamp");
   cluster->pause(2, 6s);
   publish_for(10s, 0, "lamp");
@@ -131,8 +131,8 @@ TEST_F(LateSubscriber, WithoutPositionsIsPassedOverAsSoonAndStillGetsItsMessages
 
 TEST_F(LateSubscriber, OfABusyRouteLosesNothingWhileTcpBacksOff) {
   start(4);
-  const VirtualSubscriber& late = join(2, "a.>", {.positions = false});
-  join(1, "a.>", {.positions = false});
+  const VirtualSubscriber& late = join(2, "a.>", {.native = false});
+  join(1, "a.>", {.native = false});
   for (int turn = 0; turn < 5; ++turn) {
     publish_for(3s + turn * 100ms, 0, "a.x", 1, {.bytes = 150'000});
     cluster->pause(2, 13'500ms);

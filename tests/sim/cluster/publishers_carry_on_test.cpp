@@ -155,8 +155,8 @@ TEST_F(PublishersCarryOn, TheWaitEndsWithAnExplicitTimeoutOrTheRetentionTime) {
 TEST_F(PublishersCarryOn, RoutesAndPatternsOutlastMostOfTheRetentionTime) {
   for (const NodeIndex peers : {6U, 30U}) {
     start(peers);
-    const std::array subscribers{&join(home, "a.x", {.positions = false}),
-                                 &join(home, "a.*", {.positions = false})};
+    const std::array subscribers{&join(home, "a.x", {.native = false}),
+                                 &join(home, "a.*", {.native = false})};
     publish_for(9s, publisher, "a.x");
     cluster->cut({home}, 40s);
     publish_for(50s, publisher, "a.x");
@@ -171,7 +171,7 @@ TEST_F(PublishersCarryOn, ASilentQueueGroupGetsItsJobsWithoutDelayingThePublishe
   for (const char* key : {"", "key"}) {
     start(4);
     const VirtualSubscriber& worker = join(home, "jobs", {.queue_group = "q"});
-    join(3, "jobs", {.positions = false});
+    join(3, "jobs", {.native = false});
     publish_for(2s, publisher, "jobs", 1, {.key = key});
     cluster->cut({home}, 20s);
     publish_for(15s, publisher, "jobs", 1, {.key = key});

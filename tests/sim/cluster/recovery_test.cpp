@@ -83,10 +83,10 @@ TEST_F(Recovering, DoesNotOverflowASubscriberThatNeverSlowsPublishers) {
 
 TEST_F(Recovering, OutlastsAFirewallThatRefusesConnections) {
   config.cuts_refuse = true;
-  for (const bool positions : {false, true}) {
+  for (const bool native : {false, true}) {
     for (const Duration span : {1s, 15s}) {
       start_with_root(5);
-      const VirtualSubscriber& member = join(2, "news", {.positions = positions});
+      const VirtualSubscriber& member = join(2, "news", {.native = native});
       publish_through_cut(1, 2, span);
       expect_all_in_order(member);
       TearDown();
@@ -97,17 +97,17 @@ TEST_F(Recovering, OutlastsAFirewallThatRefusesConnections) {
 TEST_F(Recovering, CountsTheLossOfARouteAfterALongOutage) {
   for (const Duration span : {60s, 150s}) {
     start_with_root(5);
-    const VirtualSubscriber& member = join(2, "news", {.positions = false});
+    const VirtualSubscriber& member = join(2, "news", {.native = false});
     publish_through_cut(1, 2, span);
     EXPECT_TRUE(std::ranges::any_of(member.record().losses, &LossRecord::count));
     TearDown();
   }
 }
 
-TEST_F(Recovering, TheBudgetAlsoCoversRoutesWithoutPositions) {
+TEST_F(Recovering, TheBudgetAlsoCoversNatsClients) {
   config.overlay.scribe.retention_bytes_max = std::size_t{128} << 20;
   start_with_root(5);
-  const VirtualSubscriber& member = join(2, "news", {.positions = false});
+  const VirtualSubscriber& member = join(2, "news", {.native = false});
   publish_through_cut(1, 2, 20s, 1, {.bytes = 400'000});
   expect_only_delayed(member);
 }

@@ -147,7 +147,7 @@ TEST_F(Restarts, APublishersPeerStaysWhileASubscriberCatchesUp) {
 
 TEST_F(Restarts, APublishersPeerStaysWhileARouteCatchesUp) {
   start_with_slow_links();
-  const VirtualSubscriber& subscriber = join(2, "feed", {.positions = false});
+  const VirtualSubscriber& subscriber = join(2, "feed", {.native = false});
   stream_for(2s, "feed");
   cluster->cut({2}, 18s);
   stream_for(21s, "feed");

@@ -466,7 +466,7 @@ TEST_F(Resuming, TheLastMessageIsNotOutdatedAfterTheCrashOfARoutesPeer) {
     start(5);
     add_root(PeerCluster::id_of("v"));
     for (const NodeIndex node : {2U, 3U}) {
-      VirtualSubscriber& route = join(node, "v", {.positions = false});
+      VirtualSubscriber& route = join(node, "v", {.native = false});
       cluster->run_for(20s);
       publish_for(100ms, 1, "v");
       node == 2 ? route.leave() : cluster->kill_and_reset(node);

@@ -9,7 +9,7 @@ class Routes : public ClusterFixture {
  protected:
   VirtualSubscriber& join_routed(NodeIndex node, const std::string& name,
                                  SubscriberSetup setup = {}) {
-    setup.positions = false;
+    setup.native = false;
     return join(node, name, setup);
   }
 
@@ -231,16 +231,41 @@ TEST_F(Routes, ACreatedGroupTakesOverBehindTheMessagesOnThem) {
   EXPECT_NE(subscriber.record().received.at(100).position.epoch, 0U);
 }
 
-TEST_F(Routes, AMemberWithPositionsThatHasNotHeardOfThemIsTold) {
+TEST_F(Routes, ANativeMemberThatHasNotHeardOfThemLosesNothing) {
   start(5);
   add_root(PeerCluster::id_of("a"));
-  const auto& counted = join(3, "a");
+  const auto& native = join(3, "a");
   cluster->cut({3}, 12s);
   join_routed(2, "a");
   cluster->run_for(6s);
   publish_for(1s, 1, "a");
   cluster->run_for(30s);
-  EXPECT_FALSE(counted.record().losses.empty());
+  expect_all_in_order(native);
+  EXPECT_TRUE(native.record().losses.empty());
+}
+
+TEST_F(Routes, TheRootIsBypassedOnlyWhenNoSubscriberCanResume) {
+  start(4);
+  add_root(PeerCluster::id_of("a"));
+  VirtualSubscriber& native = join(3, "a", {.resumes = true});
+  native.leave();
+  cluster->run_for(1s);
+  const auto& routed = join_routed(2, "a");
+  publish_for(10s, 1, "a");
+  native.resume(0);
+  cluster->run_for(5s);
+  expect_all_in_order(native);
+  EXPECT_TRUE(native.record().losses.empty());
+
+  native.leave();
+  cluster->run_for(95s);
+  const std::uint64_t before = publishes_to_roots(1);
+  publish_for(1s, 1, "a");
+  EXPECT_EQ(publishes_to_roots(1), before);
+  native.resume(3);
+  cluster->run_for(5s);
+  EXPECT_EQ(native.record().losses.size(), 1U);
+  expect_all_in_order(routed);
 }
 
 TEST_F(Routes, APublisherThatWasPausedDoesNotBypassANewLog) {
@@ -303,7 +328,7 @@ TEST_F(Routes, AWideStreamLosesNothingWhenARelayDies) {
   for (const VirtualSubscriber* subscriber : all) expect_all_in_order(*subscriber);
 }
 
-TEST_F(Routes, AWideStreamSharesTheTreeOfASubscriberWithPositions) {
+TEST_F(Routes, AWideStreamSharesTheTreeOfANativeSubscriber) {
   start(6);
   std::vector<const VirtualSubscriber*> all{&join(1, "a")};
   for (NodeIndex node = 2; node < cluster->size(); ++node) all.push_back(&join_routed(node, "a"));

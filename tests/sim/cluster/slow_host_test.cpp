@@ -12,7 +12,7 @@ struct Path {
   NodeIndex healthy = 1;         // subscribers
   std::uint64_t link_rate = 20;  // of the other hosts, as a multiple of the stream's rate
   bool direct = true;
-  bool positions = true;
+  bool native = true;
   bool pattern = false;
   GroupMode mode = GroupMode::best_effort;
   bool deep = false;
@@ -28,12 +28,12 @@ constexpr Path all_paths[] = {
     {.name = "OrderedRelayPlan", .healthy = 8, .link_rate = 3, .mode = GroupMode::ordered},
     {.name = "DirectPath"},
     {.name = "DirectPathFromTheSlowHost", .slow_root = true},
-    {.name = "Route", .positions = false},
+    {.name = "Route", .native = false},
     {.name = "Pattern", .pattern = true},
-    {.name = "PatternRoute", .positions = false, .pattern = true},
+    {.name = "PatternRoute", .native = false, .pattern = true},
     {.name = "RelayPlan", .healthy = 8, .link_rate = 3},
     {.name = "BusyGroupOfTheSlowHost", .healthy = 8, .link_rate = 3, .slow_root = true},
-    {.name = "Carrier", .healthy = 8, .link_rate = 3, .positions = false},
+    {.name = "Carrier", .healthy = 8, .link_rate = 3, .native = false},
 };
 
 class SlowHost : public ClusterFixture {
@@ -57,10 +57,9 @@ class SlowHost : public ClusterFixture {
     }
     const std::string subject = path.pattern ? "a.*" : name;
     for (NodeIndex node = 2; node < 2 + path.healthy; ++node)
-      healthy.push_back(
-          &join(node, subject, {.flow = path.healthy_flow, .positions = path.positions}));
-    slow = &join(slow_host, subject,
-                 {.flow = slow_flow, .pause = slow_pause, .positions = path.positions});
+      healthy.push_back(&join(node, subject, {.flow = path.healthy_flow, .native = path.native}));
+    slow =
+        &join(slow_host, subject, {.flow = slow_flow, .pause = slow_pause, .native = path.native});
     limit_links(path.link_rate * rate);
     limit_slow_host(rate / 10);
   }
@@ -144,7 +143,7 @@ TEST_P(SlowHostWithPolicy, IsWaitedForOnceAnotherSubscriberWantsThat) {
   prepare(GetParam(), 3'000'000, FlowPolicy::drop);
   stream_for(1s);
   const auto& waiting =
-      join(slow_host, name, {.flow = FlowPolicy::wait, .positions = GetParam().positions});
+      join(slow_host, name, {.flow = FlowPolicy::wait, .native = GetParam().native});
   const std::size_t before = sent().size();
   stream_for(4s);
   cluster->run_for(60s);
@@ -170,8 +169,7 @@ TEST_P(SlowHostWithPolicy, DelaysNobodyWhenItsSubscriberJoinsAgain) {
   stream_for(5s);
   slow->leave();
   stream_for(1s);
-  cluster->subscribe(slow_host, name,
-                     {.flow = FlowPolicy::drop, .positions = GetParam().positions});
+  cluster->subscribe(slow_host, name, {.flow = FlowPolicy::drop, .native = GetParam().native});
   stream_for(20s);
   cluster->run_for(300ms);
   EXPECT_TRUE(all_acknowledged());
@@ -217,7 +215,7 @@ TEST_P(SlowHostWithPolicy, StillLosesNothingInAnOutage) {
 INSTANTIATE_TEST_SUITE_P(All, SlowHostWithPolicy,
                          testing::Values(Path{.name = "Tree", .direct = false},
                                          Path{.name = "DirectPath"},
-                                         Path{.name = "Route", .positions = false}),
+                                         Path{.name = "Route", .native = false}),
                          [](const auto& test) { return test.param.name; });
 
 TEST_F(SlowHost, ItsBacklogDoesNotStopAnotherGroup) {
@@ -243,7 +241,7 @@ TEST_F(SlowHost, ReadsTheRestOfALogAtOnceWhenItsLinkIsFastAgain) {
 }
 
 TEST_F(SlowHost, SlowTerminalsDoNotMakeTheirPublisherCrowded) {
-  prepare({.healthy = 3, .positions = false, .healthy_flow = FlowPolicy::drop}, 2'500'000,
+  prepare({.healthy = 3, .native = false, .healthy_flow = FlowPolicy::drop}, 2'500'000,
           FlowPolicy::drop);
   for (const NodeIndex node : {3U, 4U})
     cluster->simulation().links().set_rates(node, {rate / 10, rate / 10});

@@ -130,7 +130,7 @@ class NetworkTest(ClusterCase):
             peer.launch("--leaf-set", "2", *joins([b] * (peer is not b)))
             self.wait_for_log(peer, "active in the ring")
         reader = self.enterContext(Process(self.folder / "reader", hidden.client(
-            "join", "--json", "--pattern", "n.*", "--no-positions")))
+            "join", "--json", "--pattern", "n.*", "--queue-group", "q")))
         reader.wait_for_log("joined")
         publisher.launch("--leaf-set", "2", *joins([b]))
         self.wait_for_log(publisher, "active in the ring")

@@ -110,7 +110,7 @@ class Confirmations(CutCase):
         self.cut_off()
         self.assertIn("unconfirmed", self.a.cli(*self.changes[-1], status=1))
         for group, token in ("earlier", self.as_holder), ("staff", self.as_revoked):
-            for words in [], ["--no-positions"], ["--queue-group", "q"]:
+            for words in [], ["--queue-group", "q"]:
                 self.assertIn("majority", self.lone.cli("join", group, *words, *token, status=1))
             status, answer = self.call(self.lone, group, "events", None,
                                        token[1].read_text()).result()

@@ -12,10 +12,8 @@ from harness.clients.nats import Message, RawNats
 from support import sdk
 
 # The parameters of each kind of subscriber in HTTP and WebSocket, and its flags.
-PARAMETERS = {"no-positions": {"no_positions": True}, "pattern": {"pattern": True},
-              "queue": {"queue_group": "w"}}
-FLAGS = {"no-positions": ["--no-positions"], "pattern": ["--pattern"],
-         "queue": ["--queue-group", "w"]}
+PARAMETERS = {"pattern": {"pattern": True}, "queue": {"queue_group": "w"}}
+FLAGS = {"pattern": ["--pattern"], "queue": ["--queue-group", "w"]}
 
 
 class Subscriber:

@@ -21,7 +21,7 @@ from support.namespaces import main_in_namespaces, make_network
 
 WEB = (front_ends.CommandLine, front_ends.Http, front_ends.WebSocket)
 FRONT_ENDS = {"plain": WEB, "bridge": (front_ends.Bridge,), "ordered": (*WEB, front_ends.Bridge),
-              "durable": (*WEB, front_ends.Bridge), "no-positions": (*WEB, front_ends.Nats),
+              "durable": (*WEB, front_ends.Bridge), "nats": (front_ends.Nats,),
               "pattern": WEB, "queue": (front_ends.CommandLine, front_ends.Nats)}
 ROLES = ("subscriber", "publisher", "second", "root", "bystander")
 SAMPLE = [("root", "pause", 5), ("subscriber", "cut", 5)]

@@ -13,12 +13,14 @@ import time
 import unittest
 import urllib.parse
 
+from harness.clients.nats import RawNats
 from harness.full_run import FULL
 from harness.process import Process
 from support.cluster_case import ClusterCase, joins
 from support.waiting import DEADLINE_S
 
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
+NATS = ("--nats", "127.0.0.1:0", "--nats-allow-anonymous")
 # Nobody gives up on a hung daemon, so whatever waits for it outlasts the test.
 PATIENT = ("--scribe-heartbeat", "40s", "--pastry-probe-timeout", "40s", "--pastry-lease", "1min")
 
@@ -54,6 +56,13 @@ class RingCase(ClusterCase):
     def join(self, peer, *words):
         client = self.client(peer, "join", "--json", *words)
         self.wait(lambda: client.events("joined"), "the join")
+        return client
+
+    def subscribe_by_nats(self, peer, subject):
+        client = RawNats(peer.nats_url())
+        self.addCleanup(client.close)
+        client.connect()
+        client.flush(f"SUB {subject} 1")
         return client
 
     def publish(self, peer, group, *lines):
@@ -100,13 +109,13 @@ class Groups(RingCase):
         return client.payloads()
 
     def light_lamp(self, *readers):
-        peers = dict(zip("abcd", self.ring("abcd")))
-        clients = [self.join(peers[name], "lamp", "--no-positions") for name in readers]
+        peers = dict(zip("abcd", self.ring("abcd", *NATS)))
+        clients = [self.subscribe_by_nats(peers[name], "lamp") for name in readers]
         time.sleep(4)
         self.publish(peers["a"], "lamp", "v1")
         return *peers.values(), clients[0]
 
-    def test_the_last_message_outlasts_a_subscriber_without_positions(self):
+    def test_the_last_message_outlasts_a_nats_client(self):
         _, b, c, _, _ = self.light_lamp("c")
         c.stop()
         self.assertEqual(self.last(b), ["v1"])
@@ -121,7 +130,7 @@ class Groups(RingCase):
         c.signal(signal.SIGSTOP)
         for value in ("v2", "v3"):
             self.publish(a, "lamp", value)
-        self.wait(lambda: "v3" in reader.payloads(), "v3")
+        self.assertEqual([reader.next().payload for _ in range(3)], [b"v1", b"v2", b"v3"])
         c.signal(signal.SIGCONT)
         self.assertEqual(self.last(b), ["v3"])
         c.stop(signal.SIGKILL)
@@ -156,16 +165,17 @@ class Groups(RingCase):
         self.assertEqual((reader.payloads(), reader.reports()), (["1", "2", "3"], []))
 
     def test_the_death_of_a_peer_that_carried_nothing_is_not_reported(self):
-        a, b, c, d = self.ring("abcd")
-        readers = [self.join(b, "--pattern", "orders.>", "--no-positions"), self.join(b, "lamp"),
-                   self.join(b, "orders.eu", "--no-positions")]
+        a, b, c, d = self.ring("abcd", *NATS)
+        routed = [self.subscribe_by_nats(b, subject) for subject in ("orders.>", "orders.eu")]
+        reader = self.join(b, "lamp")
         self.stream([c], "lamp", 80, lambda: None)
         for victim, others in ((a, (b, c, d)), (d, (b, c))):
             self.stream([c], "lamp", 60, lambda victim=victim: victim.stop(signal.SIGKILL))
             self.wait_for_ring(*others)
         self.publish(c, "orders.eu", "end")
-        self.wait(lambda: readers[0].payloads() and readers[2].payloads(), "the message")
-        self.assertEqual([reader.reports() for reader in readers], [[], [], []])
+        self.assertEqual([client.next().payload for client in routed], [b"end", b"end"])
+        self.assertEqual(reader.reports(), [])
+        self.assertNotIn("may have missed", b.output())
 
     def test_a_hung_root_does_not_hold_up_a_sole_publisher_over_http(self):
         a, b, _, d = self.ring("abcd", *PATIENT, first=("--http", "127.0.0.1:0",

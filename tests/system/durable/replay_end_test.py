@@ -112,7 +112,7 @@ class Until(Peers, ClusterCase):
 
     def test_mistakes(self):
         for words in (["earliest"], [0], ["soon"], [3, "--pattern"], [3, "--queue-group", "w"],
-                      [3, "--last"], [3, "--no-positions"]):
+                      [3, "--last"]):
             self.assertIn("--until", self.store.cli("join", "g", "--until", *words, status=2))
         self.store.cli("create", "plain", "--mode", "ordered")
         self.assertIn("durable", self.store.cli("join", "plain", "--until", 3, status=1))

@@ -20,12 +20,10 @@ class Path(CanopyCase):
 
     def test_a_name_with_only_patterns_and_queue_members(self):
         self.enterContext(self.join(self.last, "--pattern", "orders.*"))
-        self.enterContext(self.join(self.last, "--pattern", "orders.>", "--no-positions"))
         self.enterContext(self.join(self.last, "orders.eu", "--queue-group", "billing"))
         shown = self.tree("orders.eu")
         self.assertEqual(shown.stdout, """\
 path: to whatever matches the name, without passing a root of the name
-  pattern orders.>: straight from the publisher
   pattern orders.*: through a tree
   queue group billing: straight from the publisher to one member
 routes: none, because nobody has joined the name itself
@@ -36,12 +34,12 @@ routes: none, because nobody has joined the name itself
                          ["matches", "no_group"])
         self.assertIn("no such group", result["error"]["message"])
 
-    def test_the_tree_and_the_path_give_the_same_reason(self):
+    def test_a_name_with_a_group_and_a_pattern(self):
         self.enterContext(self.join(self.last, "prices"))
-        self.enterContext(self.join(self.last, "prices", "--no-positions"))
+        self.enterContext(self.join(self.last, "--pattern", "*"))
         tree = self.ask(self.first, "tree", "prices")
         self.assertEqual((tree["routes"], tree["path"]["routes"], tree["path"]["path"]),
-                         ("mixed", "mixed", "tree_and_matches"))
+                         ("none", "unknown", "tree_and_matches"))
 
     def test_the_daemon_claims_nothing_that_only_the_root_knows(self):
         # Every daemon has a record of an ordered group, which keeps publishers off its routes.

@@ -108,15 +108,6 @@ class Cases:
             self.assertEqual(busy(), "next")
             self.http.publish("one", "fits", {"to": "one", "timeout_ms": 30_000})
 
-    def test_last_overrides_no_positions(self):
-        self.client.create("state", {})
-        self.client.publish("state", "on", {})
-        # The command's exit status for this combination has been released.
-        refusal = self.assertRaisesRegex(Refused, "--no-positions cannot be combined with --last")
-        with refusal if self.kind is clients.Command else contextlib.nullcontext():
-            with self.client.join("state", {"last": True, "no_positions": True}) as receive:
-                self.assertEqual(receive(), "on")
-
     def test_id_key_and_required_storage(self):
         self.client.create("once", DURABLE)
         events = self.events(self.daemon, "once")
@@ -139,7 +130,6 @@ class Cases:
         for options, reason in (({"queue_group": "w", "last": True}, "queue.group.*last"),
                                 ({"pattern": True, "presence": True}, "pattern.*presence"),
                                 ({"until": 3, "last": True}, "until.*last"),
-                                ({"until": 3, "no_positions": True}, "until.*positions"),
                                 ({"until": 3, "queue_group": "w"}, "queue.group"),
                                 ({"until": 3, "from": 4}, "until.* lies before .*from"),
                                 ({"until": "earliest"}, "until.*a position"),

@@ -48,20 +48,23 @@ class Routes(NatsCase):
 
     def test_the_tree_shows_the_routes_or_why_there_are_none(self):
         self.client(1, "SUB shown 1")
-        join = self.background(2, "join", "shown", "--no-positions", "--count", "2")
-        until(lambda: self.tree("shown")["routes"] == "direct", "the root to be bypassed")
+        reader = self.client(2, "SUB shown 1", "SUB wide.> 2")
+        until(lambda: self.tree("shown")["path"]["path"] == "matches", "the root to be bypassed")
+        self.assertEqual(self.tree("shown")["routes"], "direct")
+        self.assertEqual(self.daemons[0].query("call", "path", "wide.x")["routed_patterns"],
+                         ["wide.>"])
         self.assertCountEqual(
             [node["name"] for node in self.tree("shown")["nodes"] if node["routed"]], "bc")
         self.assertIn("publisher ──▶ b", self.canopy(0, "tree", "shown"))
         self.assertEqual(self.daemons[0].query(
             "publish", "shown", "one", "--ack", "members")["members"], 2)
         self.background(0, "join", "shown")
-        self.assertEqual(self.tree("shown")["routes"], "mixed")
+        tree = self.tree("shown")
+        self.assertEqual((tree["routes"], tree["path"]["path"]), ("direct", "tree_and_matches"))
         self.canopy(0, "create", "shown")
         self.assertEqual(self.tree("shown")["routes"], "created")
         self.canopy(0, "publish", "shown", "two")
-        self.assertEqual(join.process.wait(DEADLINE_S), 0)
-        self.assertEqual(join.output().split(), ["one", "two"])
+        self.assertEqual([reader.next().payload for _ in range(2)], [b"one", b"two"])
 
     def test_a_sole_publisher_does_not_need_the_root(self):
         self.canopy(0, "create", "sole")

@@ -45,7 +45,7 @@ NodeOptions node_options(const Settings& settings) {
 JoinOptions join_options(const Settings& settings) {
   JoinOptions options;
   options.pattern = settings.pattern;
-  options.positions = settings.positions;
+
   options.requests = settings.requests_max;
   if (settings.delivery == Delivery::queue_group) options.queue_group = "workers";
   return options;

@@ -24,8 +24,8 @@ struct Settings {
   std::size_t duration_ms = 0;
   std::size_t rate = 0;  // messages per second of all publishers; 0 means as fast as possible
   bool ordered = false;
-  bool created = false;                // publishers create the groups
-  bool positions = true;               // JoinOptions::positions
+  bool created = false;  // publishers create the groups
+
   std::vector<std::string> groups;     // a publisher has exactly one
   std::vector<std::string> endpoints;  // each transport defines their format
   std::vector<std::string> tls_files;  // CA, certificate and key; empty for plain TCP

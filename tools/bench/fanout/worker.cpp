@@ -39,7 +39,7 @@ Settings parse_settings(int argc, char** argv) {
           .rate = number("rate"),
           .ordered = number("ordered") != 0,
           .created = number_or("created", 0) != 0,
-          .positions = number_or("positions", 1) != 0,
+
           .groups = values["group"],
           .endpoints = values["endpoint"],
           .tls_files = values["tls_file"],

@@ -4,7 +4,6 @@ Messages have 100 bytes unless the row says otherwise. The systems are:
 
   best-effort, ordered  Canopy's C++ library, with groups of that mode
   tls                   best-effort with TLS between the peers
-  routes                best-effort with subscribers that need no positions
   libnats               NATS clients of three daemons
   watched               libnats while `canopy top` runs
   nats, nats-3          the same clients of one nats-server, or of three clustered ones

@@ -5,7 +5,6 @@ from enum import IntEnum
 from typing import Any
 
 NATS_AND_CANOPY = ("nats", "best-effort", "ordered")
-WITH_ROUTES = ("nats", "best-effort", "routes")
 WITH_CLUSTER = ("nats", "nats-3", "libnats")
 
 
@@ -43,10 +42,9 @@ class Row:
         return 1 if self.wildcard else max(self.names, 1)
 
     def creates_groups(self, system: str) -> bool:
-        """Subscribers without positions take no routes to a created group."""
         if self.wildcard:
             return self.literal_subscribers != 0
-        return system == "ordered" or (system != "routes" and self.delivery != Delivery.QUEUE_GROUP)
+        return system == "ordered" or self.delivery != Delivery.QUEUE_GROUP
 
 
 def libnats_row(name: str, title: str, **changes: Any) -> Row:
@@ -56,24 +54,21 @@ def libnats_row(name: str, title: str, **changes: Any) -> Row:
 
 ROWS = {row.name: row for row in [
     Row("small-10", "10 subscribers", subscribers=10,
-        systems=(*NATS_AND_CANOPY, "zenoh", "tls", "routes")),
+        systems=(*NATS_AND_CANOPY, "zenoh", "tls")),
     Row("large-10", "the same with 64 KiB", subscribers=10, message_bytes=65536,
-        systems=(*NATS_AND_CANOPY, "zenoh", "routes")),
+        systems=(*NATS_AND_CANOPY, "zenoh")),
     Row("latency", "2,000 messages a second to 10 subscribers", subscribers=10, rate=2000,
-        systems=(*NATS_AND_CANOPY, "zenoh", "routes")),
-    Row("publishers-2", "2 publishers of one group, 10 subscribers", subscribers=10, publishers=2,
-        systems=WITH_ROUTES),
-    Row("publishers-4", "the same with 4 publishers", subscribers=10, publishers=4,
-        systems=WITH_ROUTES),
+        systems=(*NATS_AND_CANOPY, "zenoh")),
+    Row("publishers-2", "2 publishers of one group, 10 subscribers", subscribers=10, publishers=2),
+    Row("publishers-4", "the same with 4 publishers", subscribers=10, publishers=4),
     Row("latency-4", "the same at 2,000 messages a second in all", subscribers=10, publishers=4,
-        rate=2000, systems=WITH_ROUTES),
+        rate=2000),
     Row("client-1", "C++ clients of one daemon, 1 subscriber", subscribers=1, daemons=1),
     Row("client-4", "the same with 4 subscribers", daemons=1),
     Row("running-groups", "10,000 groups in turn, 4 subscribers", names=10_000, warm=True,
         systems=NATS_AND_CANOPY),
     Row("fewer-groups", "the same with 1,000 groups", names=1000, warm=True),
-    Row("pattern", "1,000 names in turn, 4 subscribers of orders.>", names=1000, wildcard=True,
-        systems=WITH_ROUTES),
+    Row("pattern", "1,000 names in turn, 4 subscribers of orders.>", names=1000, wildcard=True),
     Row("pattern-created", "a created group, 5 subscribers of its name and 5 of orders.>",
         subscribers=10, names=1, wildcard=True, literal_subscribers=5),
     Row("queue-group", "4 members share the messages", delivery=Delivery.QUEUE_GROUP,

@@ -46,7 +46,7 @@ class Deployment:
         workers = self.publishers if is_publisher else self.subscribers
         has_pattern = self.row.wildcard and len(workers) >= self.row.literal_subscribers
         settings = {"is_publisher": is_publisher, "index": len(workers),
-                    "publishers": self.row.publishers, "positions": self.system != "routes",
+                    "publishers": self.row.publishers,
                     "created": self.row.creates_groups(self.system),
                     "message_bytes": self.row.message_bytes,
                     "duration_ms": self.seconds * 1000, "rate": self.row.rate,

@@ -29,7 +29,7 @@ NO_DIRECT_PATHS = ["--sole-publisher-routes=false"]
 class Path:
     row: Row
     pattern: bool = False
-    nats_clients: bool = False  # they need no positions, and so get routes
+    nats_clients: bool = False  # they take routes
 
 
 def path(name: str, title: str, hosts: int = 4, load: float = 0.08, root: int = 1,

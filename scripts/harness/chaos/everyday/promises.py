@@ -7,7 +7,7 @@ from harness.chaos.everyday.testbed import Host, Testbed
 
 ALWAYS = Period(0)
 # groups.md: these readers resume an ordered or durable group, and end when it is deleted.
-MEMBERS = ("join", "dropping", "exec", "no-positions", "events", "python", "consumer",
+MEMBERS = ("join", "dropping", "exec", "events", "python", "consumer",
            "consumer-exec")
 
 
@@ -40,9 +40,8 @@ def reader_is_away(reader: Reader, period: Period, all_stop: bool, has_colleague
     stage, kind = reader.stage, reader.kind
     if kind == "worker":  # workers.md: a job that is handed back may run twice
         reader.subscription.repeats.append(period)
-    is_numbered = stage.mode in ("ordered", "durable")
     if kind in MEMBERS:
-        resumes = can_resume(stage, all_stop) and (is_numbered or kind != "no-positions")
+        resumes = can_resume(stage, all_stop)
     else:
         resumes = not all_stop and kind in ("worker", "pattern")
     if not resumes and not has_colleague:

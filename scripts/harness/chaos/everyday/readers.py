@@ -101,7 +101,6 @@ class ProgramReader(Reader):
                           "--reconnect=forever", *self._exec("ATTRIBUTE", "$CANOPY_MESSAGE_ID"))
         consumer = [name, "--consumer", self.name]
         words = {"join": [name], "dropping": [name], "exec": [name, *self._exec("HEADER")],
-                 "no-positions": [name, "--no-positions"],
                  "pattern": ["--pattern", self.stage.pattern],
                  "consumer": consumer, "consumer-exec": [*consumer, *self._exec("HEADER")],
                  "worker": [name, "--queue-group", self.name, *self._exec("HEADER")]}[self.kind]

@@ -132,7 +132,6 @@ paths:
           description: The default is the daemon's, which is `auto` unless it has `--flow`.
           schema: {type: string, enum: [drop, auto, wait]}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
-        - {name: no_positions, in: query, description: Use routes., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
         - name: at_most_once
           in: query
@@ -1170,7 +1169,7 @@ components:
           description: The stripes of a busy group's relay plan, or 0 if the data follows the tree.
         routes:
           type: string
-          enum: [direct, sole_publisher, mixed, needs_positions, created, disabled,
+          enum: [direct, sole_publisher, none, created, disabled,
                  too_many_members]
         sole_publisher: {type: string, description: The name of that peer. Empty without one.}
         routes_text: {type: string, description: Explains `routes`.}

@@ -56,7 +56,7 @@ bool Cursors::begin(const Id& id, Follower& follower, bool can_resume) {
   State& subscription = follower.subscription();
   const JoinOptions& options = subscription.options();
   // An application cannot resume a pattern, so only the daemon's clients keep a cursor for one.
-  if (!options.positions || (options.pattern && !options.cursor)) return false;
+  if (follower.takes_route || (options.pattern && !options.cursor)) return false;
   follower.takes_marks = true;
   if (!sends_idle_marks_) {
     sends_idle_marks_ = true;

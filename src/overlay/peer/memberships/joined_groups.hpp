@@ -20,6 +20,7 @@ struct WaitingJoin {
   std::shared_ptr<Promise<Subscription>> join;
   GroupObserver* observer = nullptr;  // It is set instead of `join`.
   peer::GroupJoin kind = {};
+  bool takes_route = false;  // It is of a NATS client, and the group may have routes.
 
   void fail(boost::system::error_code error) const {
     if (observer) return observer->joined(error);
@@ -33,7 +34,7 @@ struct JoinedGroup {
   // Subscriptions begin once publishers that use the interest table know of them.
   std::uint64_t advertisement = 0;  // Its number, if it was made.
   bool advertised = false;
-  bool counted = false;  // It was advertised as needing positions.
+  bool reads_streams = false;  // The advertisement says that some subscription takes no route.
   std::unique_ptr<RouteInlet> route;
   MonoTime burst_until = MonoTime::min();  // All queues may overshoot, for recovered messages.
   // Until then, a pattern delays no publisher, because it gets a group that waits for nobody.

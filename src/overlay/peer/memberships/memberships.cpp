@@ -45,7 +45,8 @@ Memberships::Memberships(scribe::Scribe& scribe, delivery::Parts& interest, dura
 
 void Memberships::join(const wire::GroupName& name, peer::GroupJoin kind,
                        const JoinOptions& options, std::shared_ptr<Join> join) {
-  Waiting waiting{options, std::move(join), nullptr, kind};
+  Waiting waiting{options, std::move(join), nullptr, kind,
+                  detail::OrderedRoom::is_in(options.shared_room)};
   const Id id = scribe::group_id(name, Id::bits);
   const bool replays = kind.needs_log || kind.resumes_log;
   if (!replays || (groups_.contains(id) && scribe_.is_durable(id)))
@@ -91,8 +92,7 @@ void Memberships::enter(const wire::GroupName& name, Waiting waiting) {
   } else if (group.name != name) {
     return waiting.fail(errc::name_conflict);
   }
-  if (HeadStarts::applies_to(waiting.options))
-    head_starts_.consider([this, id] { start_early(id); });
+  if (waiting.takes_route) head_starts_.consider([this, id] { start_early(id); });
   if (group.joined) return admit(id, group, std::move(waiting));
   group.waiting.push_back(std::move(waiting));
   ++waiting_;
@@ -167,14 +167,15 @@ void Memberships::joined(const Id& id, boost::system::error_code error) {
 
 void Memberships::admit(const Id& id, Group& group, Waiting waiting) {
   if (waiting.observer) return subscribe(id, group, waiting);
-  bool& counted = waiting.options.positions;
   // A route is in use before publishers know of the group's definition, so it must not matter.
-  counted = counted || scribe_.history(id) || scribe_.access_version(id) != 0 ||
-            LogReader::is_needed(logs_, id, waiting.kind) ||
-            (!group.route && !interest_.admits_route());
-  if (group.advertisement == 0 || (counted && !group.counted)) advertise(id, group, counted);
-  if (!counted && !group.route) add_route(id, group);
-  if (group.advertised && (counted || group.route->is_active())) {
+  const bool reads_streams =
+      !waiting.takes_route || scribe_.history(id) || scribe_.access_version(id) != 0 ||
+      LogReader::is_needed(logs_, id, waiting.kind) || (!group.route && !interest_.admits_route());
+  waiting.takes_route = !reads_streams;
+  if (group.advertisement == 0 || (reads_streams && !group.reads_streams))
+    advertise(id, group, reads_streams);
+  if (!reads_streams && !group.route) add_route(id, group);
+  if (group.advertised && (reads_streams || group.route->is_active())) {
     // A node that departs has left its trees.
     if (!scribe_.is_member(id)) return waiting.fail(errc::shutting_down);
     return subscribe(id, group, waiting);
@@ -207,8 +208,7 @@ void Memberships::add_standby_route(const Id& id) {
 
 Memberships::Group* Memberships::awaiting_head_start(const Id& id) {
   Group* group = find_mapped(groups_, id);
-  const auto applies = [](const Waiting& one) { return HeadStarts::applies_to(one.options); };
-  return group && std::ranges::any_of(group->waiting, applies) ? group : nullptr;
+  return group && std::ranges::any_of(group->waiting, &Waiting::takes_route) ? group : nullptr;
 }
 
 // The route serves such subscriptions, so they need neither the root nor the tree to begin.
@@ -218,7 +218,7 @@ void Memberships::start_early(const Id& id) {
     if (!group || !group->route) return;
     if (!group->joined) head_starts_.begin(group->head_start);
     for (Waiting& waiting : std::exchange(group->waiting, {})) {
-      if (!HeadStarts::applies_to(waiting.options)) {
+      if (!waiting.takes_route) {
         group->waiting.push_back(std::move(waiting));
         continue;
       }
@@ -240,11 +240,11 @@ void Memberships::start_early(const Id& id) {
   });
 }
 
-void Memberships::advertise(const Id& id, Group& group, bool counted) {
+void Memberships::advertise(const Id& id, Group& group, bool reads_streams) {
   const std::uint64_t number = group.advertisement = ++advertisements_;
-  group.counted = counted;
-  group.advertised =
-      interest_.add_member(id, group.name, counted, [this, id, number] { advertised(id, number); });
+  group.reads_streams = reads_streams;
+  group.advertised = interest_.add_member(id, group.name, reads_streams,
+                                          [this, id, number] { advertised(id, number); });
 }
 
 // Tells publishers when the last subscription with a route, or the last without one, has ended.
@@ -253,12 +253,12 @@ void Memberships::review_route(const Id& id, Group& group) {
     return std::ranges::any_of(group.subscriptions,
                                [=](const Follower& one) { return one.takes_route == routed; }) ||
            std::ranges::any_of(group.waiting,
-                               [=](const Waiting& one) { return one.options.positions != routed; });
+                               [=](const Waiting& one) { return one.takes_route == routed; });
   };
   if (!group.route) return;
   if (!has(true) && std::ranges::none_of(group.subscriptions, outlasts_group))
     return std::exchange(group.route, nullptr)->withdraw();
-  if (group.counted && !has(false)) advertise(id, group, false);
+  if (group.reads_streams && !has(false)) advertise(id, group, false);
 }
 
 void Memberships::advertised(const Id& id, std::uint64_t number) {
@@ -306,11 +306,11 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   if (is_early) head_starts_.mark(*subscription);
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
-  follower.takes_route = !options.positions;
+  follower.takes_route = waiting.takes_route;
   follower.live_policy = waiting.options.flow.value_or(limits_.flow.policy);
   if (group.route) group.route->followers_changed();
   if (!group.route && outlasts_group(follower)) add_standby_route(id);
-  if (options.positions)
+  if (!follower.takes_route)
     subscription->set_position(position ? StreamPosition{position.epoch, position.sequence}
                                         : detail::best_effort_position);
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
@@ -333,7 +333,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     follower.resuming->precedes_log = has_become_durable;
     follower.resuming->was_passed_by =
         interest_.resume_member(id, group.name) ||
-        interest_.was_waived_despite(group.name, follower.resuming->absence->subscribed_at);
+        interest_.was_bypassed_despite(group.name, follower.resuming->absence->subscribed_at);
   } else if (reads_log) {
     follower.reader = std::make_shared<LogReader>(logs_, interest_.index().created_names(),
                                                   group.name, options, subscription, remove);
@@ -419,7 +419,7 @@ void Memberships::presence(const Id& id, const Presence& presence) {
 void Memberships::ended(const Id& id, const std::shared_ptr<State>& subscription) {
   const auto [group, found] = find_follower(groups_, id, subscription);
   if (!found) return;
-  if (cursors_.note_end(*found) && found->takes_marks) interest_.await_member(id);
+  cursors_.note_end(*found);
   group->subscriptions.erase(group->subscriptions.begin() + (found - group->subscriptions.data()));
   --subscriptions_;
   if (group->route) group->route->followers_changed();

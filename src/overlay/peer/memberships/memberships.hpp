@@ -113,7 +113,7 @@ class Memberships {
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
   void admit(const Id& id, Group& group, Waiting waiting);
-  void advertise(const Id& id, Group& group, bool counted);
+  void advertise(const Id& id, Group& group, bool reads_streams);
   void add_route(const Id& id, Group& group);
   void add_standby_route(const Id& id);
   void pass_on_orphans(Group& group);

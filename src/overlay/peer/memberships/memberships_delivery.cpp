@@ -106,12 +106,11 @@ void Memberships::switch_to_log(const Group& group, Follower& follower, std::uin
   follower.takes_marks = false;
   follower.subscription().set_paced(false);
   follower.live_until = host_.now() + scribe_.config().child_expiry;
-  JoinOptions options{.token = group.token};
-  options.positions = !follower.takes_route;
+
   follower.reader =
       std::make_shared<LogReader>(logs_, interest_.index().created_names(), group.name,
-                                  std::move(options), follower.handle(), remove);
-  follower.reader->take_over(host_.now() - follower.owed_since, heard);
+                                  JoinOptions{.token = group.token}, follower.handle(), remove);
+  follower.reader->take_over(host_.now() - follower.owed_since, heard, follower.takes_route);
 }
 
 void Memberships::gap(const Id& id, const scribe::Missed& missed) {

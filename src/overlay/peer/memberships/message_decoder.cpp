@@ -53,20 +53,4 @@ Run MessageDecoder::to_run(const std::string& creator, const wire::MessageId& pu
   return run;
 }
 
-Run MessageDecoder::to_run(const std::string& creator, const wire::UniformBatch& messages) const {
-  const auto& [body, count] = messages.batch;
-  if (!is_valid(body, count)) return {};
-  Run run{.message = {}, .count = count};
-  run.message.group.name = messages.name;
-  run.message.group.creator = creator;
-  run.message.id = to_message_id(messages.first);
-  run.message.payload = to_payload(body);
-  if (count == 1) {
-    const std::string_view payload =
-        wire::BatchReader(body.view(), 1).next_payload(run.message.headers);
-    run.message.payload = Payload(run.message.payload.owner(), payload);
-  }
-  return run;
-}
-
 }  // namespace canopy::node

@@ -27,8 +27,6 @@ class MessageDecoder {
 
   Run to_run(const std::string& creator, const wire::MessageId& publisher,
              const wire::Batch& named);
-  // The count is 0 if any of the messages is malformed.
-  Run to_run(const std::string& creator, const wire::UniformBatch& messages) const;
 
   bool is_valid(const Buffer& batch, std::uint32_t count) const;
   std::uint64_t malformed() const noexcept { return malformed_; }

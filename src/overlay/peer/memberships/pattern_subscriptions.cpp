@@ -18,7 +18,7 @@ constexpr std::size_t eager_trees_max = 16;
 }  // namespace
 
 // The subscriptions that share one pattern. Their joins complete once the interest table has
-// activated the pattern. The table's entry is a route if the subscriptions need no positions, and
+// activated the pattern. The table's entry is a route if the subscriptions are of NATS clients, and
 // otherwise a filter that makes publishers send into the pattern's tree.
 //
 // The entry removes itself from its owner when it has no subscriptions or joins left.
@@ -30,14 +30,14 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         name_(std::move(name)),
         token_(options.token),
         token_only_(options.token_only),
-        positions_(options.positions),
+        is_route_(detail::OrderedRoom::is_in(options.shared_room)),
         recipient_(owner.interest_.recipient_of(describe(interest::FilterKind::tree))) {}
 
   void start() {
     const std::size_t count = owner_.entries_.size();
     is_beyond_trees_ = count > patterns_with_trees_max;
     const bool saves_tree =
-        !positions_ && owner_.interest_.allows_treeless_routes() &&
+        is_route_ && owner_.interest_.allows_treeless_routes() &&
         (is_beyond_trees_ ||
          (count > eager_trees_max && !owner_.interest_.is_small_ring() && !is_popular()));
     if (saves_tree) {
@@ -103,7 +103,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   std::span<Follower> followers() override { return followers_; }
   void joined(boost::system::error_code error) override { error ? lose_tree(error) : advertise(); }
   void received(const wire::Multicast& message) override {
-    if (message.in_routes && !positions_) return;  // The route brings these messages.
+    if (message.in_routes && is_route_) return;  // The route brings these messages.
     if (route_) route_->diverted();
     owner_.memberships_.cursors().pass_to_pattern(followers_, recipient_, message);
   }
@@ -125,10 +125,10 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     admit_waiting();
   }
 
-  // Losses are not counted for subscriptions without positions (JoinOptions::positions).
+  // A count in the tree may include messages that the route has brought.
   void report(const Lost& event) {
     for (const Follower& follower : followers_)
-      follower.subscription().push(positions_ ? event : Lost{0, true, event.cause});
+      follower.subscription().push(is_route_ ? Lost{0, true, event.cause} : event);
   }
 
   bool is_popular() const {
@@ -178,7 +178,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void advertise() {
     if (route_) {
       owner_.interest_.set_in_tree(route_->id());
-    } else if (!positions_) {
+    } else if (is_route_) {
       add_route(/*treeless=*/false);
     } else {
       filter_ = owner_.interest_.add_filter(describe(interest::FilterKind::tree), nullptr,
@@ -203,7 +203,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     const auto state =
         followers_.emplace_back(owner_.memberships_.make_follower(name_, options)).handle();
     if (is_early) owner_.memberships_.head_starts().mark(*state);
-    followers_.back().takes_route = !positions_;
+    followers_.back().takes_route = is_route_;
     if (route_) route_->followers_changed();
     owner_.memberships_.flow().review(tree_);
     peer::Host& host = owner_.memberships_.host();
@@ -270,14 +270,14 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     const bool has_filter = owner_.by_filter_.erase(filter_) != 0;
     if (has_filter) owner_.interest_.remove_filter(filter_);
     if (route_) route_->withdraw();
-    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_, positions_});
+    owner_.entries_.erase({name_.name, name_.creator, token_, token_only_, is_route_});
   }
 
   PatternSubscriptions& owner_;
   const wire::GroupName name_;
   const std::string token_;
   const bool token_only_;
-  const bool positions_;
+  const bool is_route_;
   const delivery::Recipient recipient_;
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
   bool is_beyond_trees_ = false;  // The peer had over patterns_with_trees_max entries at its start.
@@ -301,7 +301,7 @@ PatternSubscriptions::~PatternSubscriptions() = default;
 void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions options,
                                 std::shared_ptr<Memberships::Join> join) {
   const EntryKey key{pattern.name, pattern.creator, options.token, options.token_only,
-                     options.positions};
+                     detail::OrderedRoom::is_in(options.shared_room)};
   boost::system::error_code error = memberships_.check_room(size_);
   if (!error && !entries_.contains(key)) error = interest_.admit_filter(pattern.name);
   if (error) return join->fail(error);

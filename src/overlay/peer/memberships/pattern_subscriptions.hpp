@@ -35,7 +35,8 @@ class PatternSubscriptions {
 
  private:
   class Entry;
-  // The pattern's name and creator, and the options `token`, `token_only` and `positions`.
+  // The pattern's name and creator, the options `token` and `token_only`, and whether it is
+  // a route.
   using EntryKey = std::tuple<std::string, std::string, std::string, bool, bool>;
 
   scribe::Scribe& scribe_;

@@ -27,16 +27,12 @@ RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
 
 void RouteInlet::followers_changed() {
   orders_.clear();
-  has_queues_ = false;
+
   drops_ = !followers_.empty();
   for (const Follower& follower : followers_) {
     if (!follower.takes_route) continue;
     if (!follower.drops()) drops_ = false;
-    if (follower.order) {
-      orders_.emplace_back(follower.order, follower.tag);
-    } else {
-      has_queues_ = true;
-    }
+    orders_.emplace_back(follower.order, follower.tag);
   }
 }
 
@@ -71,11 +67,10 @@ bool RouteInlet::is_paced(const Follower& follower) const {
 channel::Receiver::Room RouteInlet::room() {
   channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true, .drops = drops_};
   meter_losses();
-  if (!has_queues_ && !was_full_ && !has_full_order()) return room;
+  if (!was_full_ && !has_full_order()) return room;
   for (Follower& follower : followers_) {
     if (!follower.takes_route || follower.reader) continue;
-    const bool has_room_in_order = follower.order && follower.order->excess() == 0;
-    if (has_room_in_order && !follower.lag.limiting()) continue;
+    if (follower.order->excess() == 0 && !follower.lag.limiting()) continue;
     const QueueSample sample = follower.subscription().sample();
     memberships_.flow().review_lag(follower, sample, memberships_.host().now());
     follower.subscription().set_paced(is_paced(follower));
@@ -94,17 +89,14 @@ void RouteInlet::add(const channel::Receiver::Share& share) {
   if (lost) report({*lost, true, LossCause::not_subscribed});
   if (batch.count == 0) return;
   received_ += batch.count;
-  if (has_queues_) {
-    publisher_ = share.publisher;
-    joiner_.add(batch);
-  }
+
   if (!has_full_order()) {
     for (const auto& [order, tag] : orders_) order->stage(tag, batch);
     return;
   }
   for (Follower& follower : followers_) {
     detail::ArrivalOrder* const order = follower.order;
-    if (!follower.takes_route || !order) continue;
+    if (!follower.takes_route) continue;
     const bool overflows = !is_paced(follower) && order->excess() != 0;
     if (overflows || order->has_overflowed()) {
       const std::uint64_t discarded = order->overflow();
@@ -115,31 +107,9 @@ void RouteInlet::add(const channel::Receiver::Share& share) {
   }
 }
 
-// An ArrivalOrder holds named batches. Malformed and restricted messages are left to add() too,
-// which counts them.
-bool RouteInlet::add_uniform(const wire::UniformBatch& messages) {
-  if (!orders_.empty()) return false;
-  const Run run = memberships_.decoder().to_run(recipient_.creator, messages);
-  if (run.count == 0) return false;
-  const bool is_allowed = interest_.receive(messages, recipient_.creator_hash);
-  if (!is_allowed) return false;
-  received_ += run.count;
-  push(run);
-  return true;
-}
-
 bool RouteInlet::commit() {
   for (const auto& [order, tag] : orders_) order->commit();
-  if (!has_queues_ || joiner_.empty()) return true;
-  const Run run = memberships_.decoder().to_run(recipient_.creator, publisher_, joiner_.take());
-  if (run.count != 0) push(run);
   return true;
-}
-
-void RouteInlet::push(const Run& run) {
-  for (const Follower& follower : followers_)
-    if (follower.takes_route && !follower.order)
-      follower.subscription().push(run.message, run.count);
 }
 
 void RouteInlet::report(const Lost& lost) {

@@ -1,13 +1,11 @@
-// Gives what publishers send along a route to the subscriptions of one group or pattern that need
-// no positions. It runs on the overlay's thread.
+// Gives what publishers send along a route to the NATS subscriptions of one group or pattern. The
+// messages wait in each client's ArrivalOrder. It runs on the overlay's thread.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
 
 #include "overlay/delivery/parts.hpp"
 #include "overlay/peer/subscriptions/follower.hpp"
-#include "overlay/peer/subscriptions/message_run.hpp"
-#include "overlay/peer/subscriptions/share_joiner.hpp"
 
 namespace canopy::node {
 
@@ -41,21 +39,20 @@ class RouteInlet final : private channel::Receiver::Member {
  private:
   channel::Receiver::Room room() override;
   void add(const channel::Receiver::Share& share) override;
-  bool add_uniform(const wire::UniformBatch& messages) override;
+
   bool commit() override;
   void missed(std::uint64_t count, LossCause cause) override { report({count, true, cause}); }
   void report(const Lost& lost);
-  void push(const Run& run);
 
   void meter_losses();
   bool has_full_order() const;
   bool is_paced(const Follower& follower) const;
 
-  // The followers whose messages wait in an ArrivalOrder, with their tags. While there are no
-  // others and these have room, a delivery touches neither the followers nor their queues.
+  // The orders and tags of the route's followers. While these have room, a delivery touches neither
+  // the followers nor their queues.
   boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> orders_;
-  bool has_queues_ = false;  // Some follower takes the messages in its own queue instead.
-  bool drops_ = false;       // All subscribers of the route have the policy `drop`.
+
+  bool drops_ = false;  // All subscribers of the route have the policy `drop`.
   MonoTime unpaced_until_ = MonoTime::min();  // As in JoinedGroup.
   bool was_full_ = false;                     // The latest call of room() has offered none.
   bool was_watched_ = false;                  // A traffic meter existed at that call.
@@ -65,8 +62,7 @@ class RouteInlet final : private channel::Receiver::Member {
 
   Memberships& memberships_;
   std::vector<Follower>& followers_;
-  ShareJoiner joiner_;         // for the followers' own queues
-  wire::MessageId publisher_;  // of the shares in `joiner_`
+
   std::uint64_t id_ = 0;
   std::uint64_t numbered_ = 0;
   MonoTime diverted_at_ = MonoTime::min();

@@ -98,6 +98,10 @@ struct OrderedRoom {
     const auto* found = std::get_deleter<OrderedRoom>(shared_room);
     return found ? *found : OrderedRoom();
   }
+  // Only NATS clients have one order for all their subscriptions, and so they take routes.
+  static bool is_in(const std::shared_ptr<QueueRoom>& shared_room) {
+    return std::get_deleter<OrderedRoom>(shared_room) != nullptr;
+  }
   void operator()(QueueRoom* /*owned_by_room*/) const noexcept {}
 };
 

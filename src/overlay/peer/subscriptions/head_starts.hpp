@@ -25,7 +25,7 @@ class HeadStarts {
 
   // Whether the subscriber can be told that its join is incomplete, and waits for the rest itself.
   static bool applies_to(const JoinOptions& options) {
-    return !options.positions && detail::OrderedRoom::of(options.shared_room).order != nullptr;
+    return detail::OrderedRoom::is_in(options.shared_room);
   }
   // Calls `start` when the patience is over, unless too many joins have a head start by then.
   void consider(Done start);

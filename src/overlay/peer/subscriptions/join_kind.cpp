@@ -44,7 +44,7 @@ std::string until_problem(const JoinOptions& options) {
   if (!options.until) return {};
   if (options.until->kind == ReplayStart::Kind::earliest) return "must be a position or a time";
   if (options.last) return "cannot be combined with `last`";
-  if (!options.positions) return "needs `positions`";
+
   return ends_before_start(options) ? "lies before `from`" : "";
 }
 

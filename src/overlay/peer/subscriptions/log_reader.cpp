@@ -117,8 +117,9 @@ void LogReader::start(std::shared_ptr<Promise<Subscription>> join) {
   open();
 }
 
-void LogReader::take_over(Duration age, std::uint64_t heard) {
+void LogReader::take_over(Duration age, std::uint64_t heard, bool has_route) {
   taken_over_at_ = heard;
+  has_route_ = has_route;
   const auto age_ms = static_cast<std::uint64_t>(age / std::chrono::milliseconds(1));
   options_.from = ReplayStart{ReplayStart::Kind::time, std::max(now_ms(), age_ms) - age_ms};
   open();
@@ -434,7 +435,7 @@ bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
   std::string_view payload = chunk->batch();
   if (chunk->count() == 1) payload = wire::BatchReader(payload, 1).next_payload(message.headers);
   message.payload = Payload(chunk, payload);
-  const bool came_by_route = chunk->in_routes() && !options_.positions;
+  const bool came_by_route = chunk->in_routes() && has_route_;
   page_.push_back({std::move(message), chunk->count(), came_by_route || skips(name_.name)});
   return true;
 }

@@ -34,8 +34,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // Completes `join` once the starting position is known.
   void start(std::shared_ptr<Promise<Subscription>> join);
   // Instead of start(), for a live subscription: delivers what was stored under the group's own
-  // name within `age`, and in any case from position `heard`.
-  void take_over(Duration age, std::uint64_t heard);
+  // name within `age`, and in any case from position `heard`. If the subscription
+  // `has_route`, the messages that also took the routes are left out.
+  void take_over(Duration age, std::uint64_t heard, bool has_route);
   void on_multicast(const wire::Multicast& multicast, Message run);
   // The subscriber's queue may have room again.
   void on_drained();
@@ -98,6 +99,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // --- Opening ---
   std::shared_ptr<Promise<Subscription>> join_;  // until it has completed
   std::optional<std::uint64_t> taken_over_at_;   // the position given to take_over()
+  bool has_route_ = false;                       // as given to take_over()
   bool from_future_ = false;                     // JoinOptions::from is a time that has not come.
   bool multicast_while_opening_ = false;  // A multicast was ignored, so the log must be polled.
   std::uint64_t marked_last_ = 0;         // the position that JoinOptions::last asks for

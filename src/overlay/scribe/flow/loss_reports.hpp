@@ -41,7 +41,7 @@ class LossReports {
   void on_update(PeerRef from, const wire::StreamUpdate& update);
   // The group was deleted: reports everything that is still missing.
   void close(Group& group, const wire::JoinRefused& end);
-  // Messages to this peer may have been lost with its connection.
+  // Messages to this peer may have been lost, with its connection or as its EdgeTally shows.
   void link_broken(PeerRef peer);
   // Reports the loss to this node's member, if there is one, without trying to recover it.
   void tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause);

@@ -150,6 +150,7 @@ void Tracking::send_again(const TrackedRound& round, PeerRef child) {
     return;
   ++core_.counters.tracked_repeated;
   table_.neighbors.sent_to(child, core_.now());
+  table_.neighbors.count_sent(child, again);
   core_.send(child, std::move(again));
 }
 

@@ -111,8 +111,10 @@ class GroupTable {
     return message.chunks && plans->carries(child, message);
   }
   // Sends a child a message that must keep its place among the group's multicasts.
-  void send_in_order(const Group& group, PeerRef child, wire::Message message) const {
+  void send_in_order(const Group& group, PeerRef child, wire::Message message) {
     if (group.has_plans) plans->send_barriers(wire::lane_of(message), child);
+    if (const auto* multicast = get_if<wire::Multicast>(&message))
+      neighbors.count_sent(child, *multicast);
     env_.send(child, std::move(message));
   }
 

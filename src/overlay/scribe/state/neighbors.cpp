@@ -78,6 +78,16 @@ void Neighbors::heard_from_parent(PeerRef peer, MonoTime now) noexcept {
   if (Neighbor* neighbor = find(peer)) heard(*neighbor, now);
 }
 
+void Neighbors::count_sent(PeerRef child, const wire::Multicast& message) noexcept {
+  Neighbor* neighbor = message.epoch == 0 ? find(child) : nullptr;
+  if (neighbor) neighbor->tally.count_sent(message.count);
+}
+
+void Neighbors::count_received(PeerRef parent, const wire::Multicast& message) noexcept {
+  Neighbor* neighbor = message.epoch == 0 ? find(parent) : nullptr;
+  if (neighbor) neighbor->tally.count_received(message.count);
+}
+
 void Neighbors::heard(Neighbor& neighbor, MonoTime now) const noexcept {
   neighbor.traffic.heard(now - neighbor.heard_parent, config_.heartbeat_interval);
   neighbor.heard_parent = now;
@@ -108,7 +118,9 @@ Neighbors::Mismatch Neighbors::on_heartbeat(PeerRef from, const wire::TreeHeartb
                                neighbor->parent_of.same_edges(their_child_of)),
           .child_of = lasting(neighbor->child_of_mismatches,
                               neighbor->child_of.same_edges(their_parent_of)),
-          .words = words_lost(*neighbor, their_parent_of)};
+          .words = words_lost(*neighbor, their_parent_of),
+          .lacks_multicasts = neighbor->tally.compare_sent(heartbeat.multicasts_sent),
+          .sender_lacks_multicasts = neighbor->tally.compare_shortfalls(heartbeat.shortfalls)};
 }
 
 bool Neighbors::words_lost(Neighbor& neighbor, const EdgeSet& theirs) noexcept {
@@ -136,7 +148,9 @@ wire::TreeHeartbeat Neighbors::heartbeat_for(PeerRef peer) const noexcept {
           .parent_count = neighbor->parent_of.count,
           .child_hash = neighbor->child_of.hash,
           .child_count = neighbor->child_of.count,
-          .parent_words = neighbor->parent_of.words};
+          .parent_words = neighbor->parent_of.words,
+          .multicasts_sent = neighbor->tally.sent(),
+          .shortfalls = neighbor->tally.shortfalls()};
 }
 
 Neighbors::Due Neighbors::take_due(MonoTime now) {

@@ -16,6 +16,7 @@
 #include "base/time.hpp"
 #include "overlay/scribe/common/config.hpp"
 #include "overlay/scribe/state/edge_set.hpp"
+#include "overlay/scribe/state/edge_tally.hpp"
 #include "overlay/scribe/state/traffic_watch.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -42,6 +43,10 @@ class Neighbors {
   void sent_to(PeerRef peer, MonoTime now) noexcept;
   void heard_from_parent(PeerRef peer, MonoTime now) noexcept;
 
+  // These count best-effort multicasts for the EdgeTally.
+  void count_sent(PeerRef child, const wire::Multicast& message) noexcept;
+  void count_received(PeerRef parent, const wire::Multicast& message) noexcept;
+
   // Gives a distant parent this much more time before it counts as silent.
   void wait_longer(PeerRef parent, Duration longer) noexcept {
     if (Neighbor* neighbor = find(parent)) neighbor->longer = longer;
@@ -53,6 +58,8 @@ class Neighbors {
     bool parent_of = false;
     bool child_of = false;
     bool words = false;  // what the sender, as the parent, was told and has shown of members
+    bool lacks_multicasts = false;         // This node has a new shortfall.
+    bool sender_lacks_multicasts = false;  // The sender has one.
   };
   Mismatch on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat, MonoTime now);
 
@@ -99,7 +106,8 @@ class Neighbors {
     MonoTime heard_parent{};  // from it as a parent
     MonoTime heard_child{};   // from it as a child
     Duration longer{};        // see wait_longer()
-    TrafficWatch traffic;     // from it as a parent
+    EdgeTally tally;
+    TrafficWatch traffic;  // from it as a parent
   };
 
   static bool words_lost(Neighbor& neighbor, const EdgeSet& theirs) noexcept;

@@ -102,11 +102,13 @@ void Repair::doubt(PeerRef parent) {
   }
 }
 
-void Repair::on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat) {
+bool Repair::on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat) {
   const Neighbors::Mismatch mismatch = table_.neighbors.on_heartbeat(from, heartbeat, core_.now());
   if (mismatch.parent_of) send_pages(from, Side::parent_of);
   if (mismatch.child_of) send_pages(from, Side::child_of);
   if (mismatch.words) counts_.tell_again(from);
+  if (mismatch.lacks_multicasts) send_heartbeat(from);
+  return mismatch.sender_lacks_multicasts;
 }
 
 void Repair::send_pages(PeerRef to, Side side) {

@@ -21,7 +21,8 @@ class Repair {
   Repair(Environment& core, GroupTable& table, Tree& tree, MemberCounts& counts)
       : core_(core), table_(table), tree_(tree), counts_(counts) {}
 
-  void on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat);
+  // Returns whether the sender has newly missed multicasts from this node.
+  [[nodiscard]] bool on_heartbeat(PeerRef from, const wire::TreeHeartbeat& heartbeat);
   void on_page(PeerRef from, const wire::GroupSetPage& page);
   void tick();
   MonoTime next_deadline() const { return core_.due_at(table_.neighbors.next_deadline()); }

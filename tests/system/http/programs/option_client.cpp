@@ -25,7 +25,7 @@ canopy::JoinOptions join_options(Words& words) {
           .direct = words.contains("direct"),
           .filter = words["filter"],
           .until_end = words.contains("until_end"),
-          .positions = !words.contains("no_positions"),
+
           .at_most_once = words.contains("at_most_once"),
           .prefetch = static_cast<std::uint32_t>(std::stoul("0" + words["prefetch"])),
           .until = canopy::ReplayStart::parse(words["until"])};

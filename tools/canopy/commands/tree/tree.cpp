@@ -80,11 +80,11 @@ class TreeView {
 
   RouteStateText routes() const { return describe_routes(tree_.routes); }
 
-  // Scripts read the lines of a tree, so only a terminal is told more unless a subscriber has
-  // asked for a route.
+  // Scripts read the lines of a tree, so only a terminal is told more unless several publishers
+  // or NATS clients have routes.
   std::string route_drawing() const {
     const auto state = tree_.routes;
-    const bool has_routes = state == RouteState::direct || state == RouteState::mixed;
+    const bool has_routes = state == RouteState::direct;
     if (state == RouteState::unknown || (!has_routes && ::isatty(STDOUT_FILENO) == 0)) return {};
     std::string out = fmt::format("\nroutes: {}\n", routes().explanation);
     const std::string source = tree_.sole_publisher.empty() ? "publisher" : tree_.sole_publisher;
