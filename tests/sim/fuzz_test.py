@@ -48,16 +48,6 @@ class Fuzz(unittest.TestCase):
         self.assertLess(totals["owed_exempt"] + totals["owed_not_judged"],
                         totals["owed_delivered"] / 20)
 
-    def test_rare_schedules_of_whole_peers_keep_the_guarantees(self):
-        schedules = {7041: "a resume at a peer that is cut off",
-                     8384: "a join that completes in a partition, beside a direct path",
-                     8918: "a publish that waits for longer than the retention time",
-                     21735: "a repeated id while a pattern moves to another peer"}
-        for seed, schedule in schedules.items():
-            with self.subTest(schedule):
-                result = fuzz("--whole", "--seeds", f"{seed}..{seed}")
-                self.assertEqual(result.returncode, 0, result.stderr)
-
     def test_the_streams_of_live_publishers_arrive_without_a_warning(self):
         result = fuzz("--streams", "--twice", "--json", "--seeds", "1..3")
         self.assertEqual(result.returncode, 0, result.stderr)

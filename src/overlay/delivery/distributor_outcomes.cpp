@@ -122,7 +122,7 @@ void Distributor::stored(channel::PendingBatch& pending, std::span<const std::ui
   if (in_doubt) {
     for (const auto& queue : targets->queues())
       for (const interest::Entry* member : queue.members)
-        if (!queue.name.empty()) missed_.skipped(*member);
+        if (!queue.name.empty()) missed_.skipped_worker(*member);
   }
   if (outcome.duplicate) return;
   for (const std::uint32_t index : items) {
@@ -164,7 +164,7 @@ void Distributor::note_absent_subscribers(const channel::PendingBatch& pending,
     }
     for (const auto& queue : targets->queues())
       for (const interest::Entry* member : queue.members)
-        if (everybody) missed_.skipped(*member);
+        if (everybody) missed_.skipped_worker(*member);
   }
 }
 

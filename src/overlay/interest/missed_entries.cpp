@@ -79,13 +79,23 @@ void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
     reports_[root].bypassed_roots.insert(name_hash);
 }
 
+void MissedEntries::skipped_worker(const Entry& member) {
+  skipped(member);
+  if (!member.queue().empty()) tell_successors(member.describe());
+}
+
+// Reports a loss to the entries like this one that arrive within the length of an outage.
+void MissedEntries::tell_successors(const Filter& filter) {
+  MonoTime& until = skipped_until_[static_cast<std::uint16_t>(hash_of(filter))];
+  until = std::max(until, host_.env.now() + host_.config.outage_max());
+}
+
 // This peer has learned of a filter late. Its subscriber may resume at another peer, under an entry
 // that is newer than the missed message, so such entries are told as well.
 void MissedEntries::note_late_filter(const Filter& filter) {
   const std::span<const Entry* const> entries = table_.entries_like(filter);
   if (entries.empty()) return;
-  MonoTime& until = skipped_until_[static_cast<std::uint16_t>(hash_of(filter))];
-  until = std::max(until, host_.env.now() + host_.config.outage_max());
+  tell_successors(filter);
   for (const Entry* entry : entries)
     if (entry->since + age_error_max >= filter.since && !entry->is_away()) skipped(*entry);
 }

@@ -22,6 +22,8 @@ class MissedEntries {
   // A message has not reached this filter's subscriber, or the members that a group had then.
   void skipped(const Entry& entry) { reports_[entry.owner].filters.insert(entry.id); }
   void skipped_members(std::uint64_t name_hash, MonoTime published_at);
+  // The same for a queue member, which may be moving to another peer. Its next entry is told too.
+  void skipped_worker(const Entry& member);
   // No root has numbered a message to this group, so subscribers that resume must be told as well.
   void skipped_root(std::uint64_t name_hash) { note_late_group(name_hash, MonoTime::min()); }
   // Checks the entries that came late. `heard` says that the update came from the owner itself,
@@ -67,6 +69,7 @@ class MissedEntries {
   PublishedNames::Time skipped_at(std::uint64_t name_hash) const {
     return published_.skipped(name_hash, table_.may_be_inbox(name_hash));
   }
+  void tell_successors(const Filter& filter);
   void remember(const Table::News& news);
   void note_late_group(std::uint64_t name_hash, MonoTime since);
   void note_late_filter(const Filter& filter);

@@ -318,9 +318,13 @@ class GuaranteeChecker {
                  stopped ? no_node : one->node);
     };
     // A client's worker that may drop jobs can end before its daemon's report has reached it. If it
-    // ends during a cut, the daemon goes on taking jobs until it notices.
+    // ends or moves during a cut, the daemon goes on taking jobs until it notices.
     const auto left_reports_unread = [&](const SubscriberRecord* one) {
-      if (!one->is_client || !one->may_drop || one->ended_at == never) return false;
+      if (!one->is_client || !one->may_drop) return false;
+      if (one->has_resumed && matches(*one, sent) &&
+          has(FaultKind::cut, sent.sent_at - dead_entry_time_max, sent.sent_at))
+        return true;
+      if (one->ended_at == never) return false;
       const bool is_unnoticed = has(FaultKind::cut, one->ended_at, one->ended_at, one->node) &&
                                 sent.sent_at < one->ended_at + dead_entry_time_max;
       return wants(*one, sent) || (is_unnoticed && matches(*one, sent));

@@ -15,7 +15,7 @@ std::vector<canopy::Event> NatsReader::read(detail::SubscriptionReader& queue,
   const auto add = [&](canopy::Event event, std::uint32_t count) {
     if (auto* run = std::get_if<Message>(&event)) {
       events.append_range(node::events_of(std::move(*run), count));
-    } else {
+    } else if (!detail::SubscriptionReader::is_skip(event)) {
       events.push_back(std::move(event));
     }
   };

@@ -85,5 +85,25 @@ TEST_F(CreatedLater, ARepeatedIdIsReportedIfTheOriginalMayNotHaveBeenDistributed
   }
 }
 
+TEST_F(CreatedLater, ARepeatedIdIsAlsoReportedToSubscribersThatAreMoving) {
+  const std::array moving{&join(2, "a.*", {.resumes = true}),
+                          &join(2, "a.x", {.queue_group = "q", .resumes = true})};
+  ASSERT_FALSE(cluster->create(0, "a.x", {GroupMode::durable}));
+  publish_for(2s, distant, "a.x");
+  cluster->run_for(1s);
+  cluster->send(distant, {"a.x"}, {.id = "once"});
+  cluster->run_for(90ms);
+  cluster->kill(distant);
+  cluster->run_for(10s);
+  const std::array reports{moving[0]->record().losses.size(), moving[1]->record().losses.size()};
+  for (VirtualSubscriber* subscriber : moving) subscriber->leave();
+  cluster->send(1, {"a.x"}, {.id = "once"});
+  cluster->run_for(2s);
+  for (VirtualSubscriber* subscriber : moving) subscriber->resume(0);
+  cluster->run_for(failure_aftermath);
+  for (const std::size_t index : {0, 1})
+    EXPECT_GT(moving.at(index)->record().losses.size(), reports.at(index)) << index;
+}
+
 }  // namespace
 }  // namespace canopy::sim

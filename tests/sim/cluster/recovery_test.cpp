@@ -32,6 +32,49 @@ class Recovering : public ClusterFixture {
   }
 };
 
+// The cut is too short for a link to break, and no later message reveals the hole.
+TEST_F(Recovering, AShortCutThatSwallowsTheLastMessageOnlyDelaysIt) {
+  const NodeIndex root = start_with_root(2);
+  const VirtualSubscriber& member = join(1, "news");
+  cluster->send(root, {"news"});
+  cluster->run_for(20s);
+  cluster->cut({1}, 100ms);
+  cluster->send(root, {"news"});
+  cluster->run_for(10s);
+  expect_only_delayed(member);
+}
+
+TEST_F(Recovering, ASubscriberThatResumesAtACutOffPeerGetsEachMessageOnce) {
+  for (const Duration delay : {1s, 5s, 9s}) {
+    SCOPED_TRACE(delay / 1s);
+    start_with_root(4);
+    VirtualSubscriber& member = join(1, "news", {.resumes = true});
+    publish_for(2s, 0, "news");
+    cluster->cut({2}, 12s);
+    publish_for(delay, 0, "news");
+    member.leave();
+    member.resume(2);
+    publish_for(20s, 0, "news");
+    cluster->run_for(5s);
+    expect_only_delayed(member);
+  }
+}
+
+TEST_F(Recovering, AJoinThatCompletesInAPartitionIsOwedADirectPathsMessages) {
+  start_with_root(4);
+  join(1, "news");
+  publish_for(3s, 0, "news");
+  cluster->cut({2, 3}, 15s);
+  publish_for(6s, 0, "news");
+  const VirtualSubscriber& late = cluster->subscribe(2, "news");
+  while (!late.is_reading()) publish_for(100ms, 0, "news");
+  const std::size_t first = sent().size();
+  publish_for(15s, 0, "news");
+  cluster->run_for(5s);
+  const auto is_owed = [first](std::size_t number) { return number >= first; };
+  EXPECT_EQ(std::ranges::count_if(numbers(late), is_owed), sent().size() - first);
+}
+
 TEST_F(Recovering, CostsThePublisherOneCopyForAnyNumberOfMembers) {
   const NodeIndex members = std::getenv("CANOPY_TEST_FULL") != nullptr ? 1000 : 80;
   cluster.emplace(config);
