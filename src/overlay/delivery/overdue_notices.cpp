@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "overlay/wire/durable_messages.hpp"
+
 namespace canopy::delivery {
 namespace {
 
@@ -26,6 +28,14 @@ Duration OverdueNotices::settlement_timeout() const {
 bool OverdueNotices::is_near_root() const {
   const wire::Peers& path = host_.scribe.root_path(interest::table_group_id());
   return path.empty() || host_.pastry.leaf_set().contains(path.front());
+}
+
+// Whether the process that has sent the notice has gone, as far as this peer can tell.
+bool OverdueNotices::has_ended(const interest::pb::Overdue& notice) const {
+  const std::optional<Id> id = durable::id_in(notice.publisher_id());
+  const PeerRef peer = id ? host_.env.peers().find(*id) : PeerRef();
+  return peer && (mark_of(peer) != notice.publisher() || host_.pastry.has_left(peer) ||
+                  host_.env.link_status(peer).refused);
 }
 
 // --- At the publisher ---
@@ -55,6 +65,7 @@ void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
 
 void OverdueNotices::stamp(Mark peer, interest::pb::Overdue& notice) {
   notice.set_publisher(host_.own_mark());
+  notice.set_publisher_id(durable::id_field(host_.env.peers().id(host_.self())));
   notice.set_peer(peer);
   notice.set_number(++last_number_);
   sent_at_[peer] = host_.env.now();
@@ -112,6 +123,7 @@ void OverdueNotices::on_notice(const interest::pb::Overdue& notice, bool is_dire
   }
   Awaited& awaited = awaited_[notice.publisher()];
   if (awaited.deadline == MonoTime{}) awaited.deadline = host_.env.wake_after(settlement_timeout());
+  awaited.latest_deadline = now + host_.config.outage_max();
   merge_notice(awaited.notice, notice);
 }
 
@@ -154,12 +166,15 @@ void OverdueNotices::tick() {
   const MonoTime now = host_.env.now();
   MonoTime wake_at = never;
   for (auto next = awaited_.begin(); next != awaited_.end();) {
-    if (now < next->second.deadline) {
-      wake_at = std::min(wake_at, next->second.deadline);
+    Awaited& awaited = next->second;
+    if (now >= awaited.deadline && now < awaited.latest_deadline && !has_ended(awaited.notice))
+      awaited.deadline = now + host_.heartbeat();
+    if (now < awaited.deadline) {
+      wake_at = std::min(wake_at, awaited.deadline);
       ++next;
       continue;
     }
-    const interest::pb::Overdue notice = next->second.notice;
+    const interest::pb::Overdue notice = awaited.notice;
     next = awaited_.erase(next);
     late_until_ = now;
     if (settled_.size() < notices_max) settled_[notice.publisher()] = {notice.number(), now};

@@ -61,6 +61,7 @@ class OverdueNotices {
   struct Awaited {
     interest::pb::Overdue notice;
     MonoTime deadline = {};
+    MonoTime latest_deadline = {};  // A publisher that is only silent has time until then.
   };
   // A publisher's notices up to this number have been settled or reported.
   struct Settled {
@@ -71,6 +72,7 @@ class OverdueNotices {
   Mark mark_of(PeerRef peer) const;
   Duration settlement_timeout() const;
   bool is_near_root() const;
+  bool has_ended(const interest::pb::Overdue& notice) const;
   void extend_wait(PeerRef publisher);
   void stamp(Mark peer, interest::pb::Overdue& notice);
   void tell_repeaters(Mark peer, interest::pb::Overdue& notice);

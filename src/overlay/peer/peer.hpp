@@ -69,6 +69,9 @@ class Peer final : private scribe::Events {
     memberships_.gap(group, missed);
   }
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
+  void passed_over(const Id& group, const scribe::recovery::Mark& end) override {
+    memberships_.cursors().pass_over(group, end);
+  }
   void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
   void surveyed(const Id& group, const scribe::recovery::SurveyReply& reply) override {
     memberships_.cursors().surveyed(group, reply);

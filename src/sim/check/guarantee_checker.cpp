@@ -545,7 +545,7 @@ class GuaranteeChecker {
     // delivery.md: a job fails if its last worker leaves and no other comes.
     const auto left_meanwhile = [&](const SubscriberRecord& one) {
       const Duration listed =
-          one.takes_to_one ? transit_max : dead_entry_time_max;  // if it resumes
+          one.takes_to_one || !one.is_native ? transit_max : dead_entry_time_max;  // if it resumes
       const bool has_left =
           sent.sent_at - listed <= one.ended_at && one.ended_at <= sent.completed_at;
       const bool returns_late = !one.late_returns.empty() && one.late_returns.back() > sent.sent_at;

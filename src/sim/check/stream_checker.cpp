@@ -1,6 +1,7 @@
 #include "sim/check/stream_checker.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
@@ -187,8 +188,8 @@ class StreamChecker {
       return;
     // A subscriber also gets the older messages that its peer is still fetching after an outage.
     MonoTime earliest = one_.asked_at;
-    for (const FaultRecord& fault : history_.faults) {
-      if (fault.is_failure() && fault.until + recovery_time_min >= one_.asked_at)
+    for (const FaultRecord& fault : std::views::reverse(history_.faults)) {
+      if (fault.is_failure() && fault.until + recovery_time_min >= earliest)
         earliest = std::min(earliest, fault.from);
     }
     std::uint64_t lacking = 0;

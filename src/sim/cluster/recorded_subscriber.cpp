@@ -15,7 +15,7 @@ RecordedSubscriber::RecordedSubscriber(PeerCluster& cluster, NodeIndex node,
   record_.replays = setup_.replays;
   record_.is_native = setup_.native;
   record_.responds = setup_.requests != 0;
-  record_.takes_to_one = !setup_.resumes;
+  record_.takes_to_one = !setup_.resumes && (setup_.native || setup_.requests != 0);
   record_.is_slow = setup_.pause != Duration::zero();
   record_.may_drop = setup_.flow != FlowPolicy::wait &&
                      setup_.queue_messages_max < SubscriberSetup().queue_messages_max;

@@ -75,7 +75,9 @@ class UnreliableStream final : Inbox::Output {
     for (wire::BatchReader reader(message.body.view(), message.count); !reader.done();)
       delivered_.emplace_back(reader.next());
   }
-  void lose(std::uint64_t count) override { ADD_FAILURE() << count << " lost"; }
+  void lose(std::uint64_t count, const Mark& /*end*/) override {
+    ADD_FAILURE() << count << " lost";
+  }
 
   void publish() {
     const bool fails = random_.chance(0.2);

@@ -44,6 +44,48 @@ TEST_F(Recovering, AShortCutThatSwallowsTheLastMessageOnlyDelaysIt) {
   expect_only_delayed(member);
 }
 
+TEST_F(Recovering, ASubscriberResumesAtANewMemberWhileTheRootHoldsAMessage) {
+  start_with_root(4);
+  VirtualSubscriber& slow = join(1, "news", {.queue_messages_max = 1, .flow = FlowPolicy::wait});
+  VirtualSubscriber& moving = join(2, "news", {.resumes = true});
+  slow.stall(15s);
+  publish_for(1s, 1, "news");
+  publish_for(2s, 0, "news");
+  moving.leave();
+  cluster->run_for(1s);
+  moving.resume(3);
+  cluster->run_for(30s);
+  EXPECT_EQ(numbers(moving).size(), sent().size());
+  EXPECT_TRUE(moving.record().losses.empty());
+}
+
+TEST_F(Recovering, ALossIsNotReportedAgainAfterAResume) {
+  start_with_root(4);
+  VirtualSubscriber& member = join(1, "news", {.resumes = true});
+  publish_for(2s, 0, "news");
+  cluster->cut({1}, 3s);
+  publish_for(1s, 0, "news");
+  cluster->stop(0);
+  cluster->run_for(45s);
+  member.leave();
+  member.resume(2);
+  cluster->run_for(40s);
+  std::uint64_t counted = 0;
+  for (const LossRecord& loss : member.record().losses) counted += loss.count;
+  EXPECT_LE(counted, sent().size() - numbers(member).size());
+}
+
+TEST_F(Recovering, ANatsClientIsNotWarnedWhileAPublisherThatOwesItMessagesIsPaused) {
+  start_with_root(4);
+  const VirtualSubscriber& client = join(1, "news", {.native = false});
+  publish_for(2s, 0, "news");
+  cluster->cut({1}, 6s);
+  publish_for(5s, 0, "news");
+  cluster->pause(0, 15s);
+  cluster->run_for(40s);
+  expect_only_delayed(client);
+}
+
 TEST_F(Recovering, ASubscriberThatResumesAtACutOffPeerGetsEachMessageOnce) {
   for (const Duration delay : {1s, 5s, 9s}) {
     SCOPED_TRACE(delay / 1s);

@@ -171,6 +171,17 @@ std::uint64_t Cursors::size_of_loss(Follower& follower, std::uint64_t count) {
   return count;
 }
 
+void Cursors::pass_over(const Id& id, const scribe::recovery::Mark& end) {
+  JoinedGroup* group = find_mapped(groups_, id);
+  if (!group) return;
+  wire::CursorMark mark = mark_now(false);
+  mark.stream = scribe::recovery::hash_of(end.stream);
+  mark.index = end.index;
+  group->for_each_follower([&](Follower& follower) {
+    if (follower.takes_marks && !follower.resuming) follower.subscription().skip_to({}, mark);
+  });
+}
+
 // --- Catching up ---
 
 void Cursors::surveyed(const Id& id, const scribe::recovery::SurveyReply& reply) {

@@ -48,6 +48,10 @@ class Cursors {
                        const wire::Multicast& multicast);
   std::uint64_t size_of_loss(Follower& follower, std::uint64_t count);
 
+  // Moves the cursors past messages whose loss has been reported, so that a resume does not report
+  // them again.
+  void pass_over(const Id& id, const scribe::recovery::Mark& end);
+
   // --- Catching up ---
   void surveyed(const Id& id, const scribe::recovery::SurveyReply& reply);
   void fetched(const Id& id, const scribe::recovery::Page& page, MonoTime made_at);

@@ -25,6 +25,7 @@ namespace canopy::scribe {
 
 class PathCarrier;
 namespace recovery {
+struct Mark;
 struct Page;
 struct SurveyReply;
 }  // namespace recovery
@@ -69,6 +70,9 @@ class Events : public NameMemory {
   virtual void gap(const Id& /*group*/, const Missed& /*missed*/) {}
   // In a best-effort group: messages did not arrive. A count of 0 means that the number is unknown.
   virtual void lost(const Id& /*group*/, std::uint64_t /*count*/, LossCause /*cause*/) {}
+
+  // Follows lost(), if that has reported the messages of this stream up to this index.
+  virtual void passed_over(const Id& /*group*/, const recovery::Mark& /*end*/) {}
 
   // An item from before this node's history, in answer to Scribe::replay().
   virtual void replayed(const OrderItem& /*item*/) {}

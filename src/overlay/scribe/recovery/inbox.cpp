@@ -107,7 +107,7 @@ void Inbox::advance(Stream& stream, std::uint64_t index, Skipped skipped, MonoTi
       return;
     }
     stream.lost_up_to = last;
-    output.lose(stream.started ? count : 0);
+    output.lose(stream.started ? count : 0, {stream.id, last});
     stream.started = true;
   };
   auto& held = stream.hole->held;

@@ -22,8 +22,8 @@ class Inbox {
    public:
     // Takes a batch that was held back, or else one that was fetched.
     virtual void deliver(wire::Multicast&& message, bool was_held) = 0;
-    // The count is 0 if it is unknown how many of the lost messages were owed.
-    virtual void lose(std::uint64_t count) = 0;
+    // The count is 0 if it is unknown how many of the lost messages were owed. `end` is the last.
+    virtual void lose(std::uint64_t count, const Mark& end) = 0;
     // Whether a fetched batch may be delivered. If not, the hole stays open from there on.
     virtual bool takes(const KeptBatch& /*batch*/) const { return true; }
 

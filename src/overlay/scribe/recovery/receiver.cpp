@@ -49,13 +49,16 @@ class Receiver::Delivery final : public Inbox::Output {
     return !batch.position || group_.order || group_.former_order;
   }
 
-  void lose(std::uint64_t count) override {
+  void lose(std::uint64_t count, const Mark& end) override {
     // If the group has just got an order or a log, some of the messages may still come from there.
     const std::uint64_t certain = group_.recovers() ? count : 0;
     const bool follows_congestion =
         context_.now() < group_.recovery.inbox->congested_at + context_.core.config.outage_max();
     context_.host.report_loss(group_, id_, certain,
                               follows_congestion ? LossCause::congestion : LossCause::peer_failure);
+    if (certain != 0)
+      context_.core.upcalls.call(
+          [&events = context_.core.events, id = id_, end] { events.passed_over(id, end); });
   }
 
  private:
@@ -155,6 +158,7 @@ void Receiver::offer_out_of_turn(Group& group, wire::Multicast&& message) {
     case Inbox::Verdict::late:
       // The batch is older than the join, but its receipt is going to count this member.
       if (message.tracking.within_ms != 0) return deliver(std::move(message));
+      tell_resumers(message);
       return drop(message);
     case Inbox::Verdict::repeat:
     case Inbox::Verdict::lost: return drop(message);
@@ -164,6 +168,14 @@ void Receiver::offer_out_of_turn(Group& group, wire::Multicast&& message) {
 void Receiver::deliver(wire::Multicast&& message) {
   context_.core.counters.multicasts_delivered += message.count;
   context_.core.upcalls.multicast(std::move(message));
+}
+
+// A subscriber that resumes here may be owed a batch that is older than this member's join. Its own
+// survey has missed the batch if the root was still holding it.
+void Receiver::tell_resumers(const wire::Multicast& late) {
+  const SurveyReply news{0, {.marks = {{stream_of(late), late.chain.index}}}};
+  context_.core.upcalls.call(
+      [&events = context_.core.events, id = late.group, news] { events.surveyed(id, news); });
 }
 
 void Receiver::drop(const wire::Multicast& message) {

@@ -90,6 +90,7 @@ class Receiver {
 
   void offer_out_of_turn(Group& group, wire::Multicast&& message);
   void deliver(wire::Multicast&& message);
+  void tell_resumers(const wire::Multicast& late);
   void drop(const wire::Multicast& message);
   void warn(Group& group, const Id& id, LossCause cause);
   void judge(Group& group, const Id& id, const SurveyReply& reply);
