@@ -164,7 +164,7 @@ void Sender::settle(Remote& receiver) {
   }
   if (receiver.kept == 0) {
     receiver.due_report = DueReport::nothing;
-    if (const std::uint64_t number = owner_.on_settled(receiver.peer))
+    if (const std::uint64_t number = owner_.on_settled(receiver.peer, frame.has_missed()))
       frame.mutable_missed()->set_settled(number);
   }
   if (frame.has_missed()) send_(receiver.peer, frame, {});

@@ -141,8 +141,8 @@ class Sender {
     virtual bool may_keep() const = 0;
     // The publish is to stop waiting for the copy. This function must not call add().
     virtual void on_kept(const Copy& copy) = 0;
-    // The peer has no kept copies left. Returns Missed::settled.
-    virtual std::uint64_t on_settled(PeerRef peer) = 0;
+    // The peer has no kept copies left. Returns Missed::settled, whose frame may also report drops.
+    virtual std::uint64_t on_settled(PeerRef peer, bool has_dropped) = 0;
 
    protected:
     ~Owner() = default;

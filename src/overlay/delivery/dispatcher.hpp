@@ -96,7 +96,9 @@ class Dispatcher final : private channel::Sender::Owner {
   void on_returned(std::vector<Copy> copies) override;
   bool may_keep() const override { return may_keep_; }
   void on_kept(const Copy& copy) override;
-  std::uint64_t on_settled(PeerRef peer) override { return notices_.settle(peer); }
+  std::uint64_t on_settled(PeerRef peer, bool has_dropped) override {
+    return notices_.settle(peer, has_dropped);
+  }
 
   bool find_waiting_job(
       const std::function<bool(const Copy&, const std::string& queue)>& visit) const;

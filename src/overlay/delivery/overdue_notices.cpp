@@ -8,7 +8,7 @@ namespace canopy::delivery {
 namespace {
 
 constexpr Duration sweep_interval = std::chrono::minutes(1);
-// In a large ring, this many of the publisher's neighbours get a notice at once.
+// In a large ring, this many of the publisher's neighbours get a notice at once. Otherwise all do.
 constexpr std::size_t early_repeaters = 4;
 
 }  // namespace
@@ -30,14 +30,6 @@ bool OverdueNotices::is_near_root() const {
   return path.empty() || host_.pastry.leaf_set().contains(path.front());
 }
 
-// Whether the process that has sent the notice has gone, as far as this peer can tell.
-bool OverdueNotices::has_ended(const interest::pb::Overdue& notice) const {
-  const std::optional<Id> id = durable::id_in(notice.publisher_id());
-  const PeerRef peer = id ? host_.env.peers().find(*id) : PeerRef();
-  return peer && (mark_of(peer) != notice.publisher() || host_.pastry.has_left(peer) ||
-                  host_.env.link_status(peer).refused);
-}
-
 // --- At the publisher ---
 
 // Every peer gets each notice, so a large ring delays them, and does without those that are settled
@@ -51,16 +43,17 @@ void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
   } else {
     unsent.notice.set_direct(true);
   }
+  const MonoTime now = host_.env.now();
+  Sent& sent = sent_.try_emplace(mark, Sent{MonoTime::min()}).first->second;
+  sent.is_settled = false;
+  sent.has_dropped |= is_dropped;
   if (!is_new) return;
   const bool is_small = host_.is_small_ring();
-  unsent.due = host_.env.now() + (is_small || is_dropped ? Duration() : host_.heartbeat());
-  const auto sent = sent_at_.find(mark);
-  if (sent != sent_at_.end())
-    unsent.due = std::max(unsent.due, sent->second + (is_small ? 1 : 3) * host_.heartbeat());
+  unsent.due = std::max(now + (is_small || is_dropped ? Duration() : host_.heartbeat()),
+                        sent.at + (is_small ? 1 : 3) * host_.heartbeat());
   flush_at_ = std::min(flush_at_, unsent.due);
   host_.env.wake_at(flush_at_);
-  if (!is_small && (sent == sent_at_.end() || host_.env.now() > sent->second + host_.heartbeat()))
-    tell_repeaters(mark, unsent.notice);
+  if (now > sent.at + host_.heartbeat()) tell_repeaters(mark, unsent.notice);
 }
 
 void OverdueNotices::stamp(Mark peer, interest::pb::Overdue& notice) {
@@ -68,23 +61,38 @@ void OverdueNotices::stamp(Mark peer, interest::pb::Overdue& notice) {
   notice.set_publisher_id(durable::id_field(host_.env.peers().id(host_.self())));
   notice.set_peer(peer);
   notice.set_number(++last_number_);
-  sent_at_[peer] = host_.env.now();
+  sent_[peer].at = host_.env.now();
   sweep_later();
 }
 
-// This peer may die before the notice is due, so a few neighbours get it now.
+// This peer may die before the notice has reached the table's group, so a few neighbours get it
+// now.
 void OverdueNotices::tell_repeaters(Mark peer, interest::pb::Overdue& notice) {
   stamp(peer, notice);
   interest::pb::Frame frame;
   *frame.mutable_missed()->add_overdue() = notice;
-  for (const PeerRef leaf : host_.pastry.closest(interest::table_group_id(), early_repeaters))
+  const std::size_t count =
+      host_.is_small_ring() ? host_.pastry.leaf_set().all().size() + 1 : early_repeaters;
+  for (const PeerRef leaf : host_.pastry.closest(interest::table_group_id(), count))
     if (leaf != host_.self()) send_(leaf, frame, {});
 }
 
-std::uint64_t OverdueNotices::settle(PeerRef peer) {
+std::uint64_t OverdueNotices::settle(PeerRef peer, bool has_dropped) {
   const Mark mark = mark_of(peer);
   unsent_.erase(mark);
-  return sent_at_.contains(mark) ? last_number_ : 0;
+  const auto sent = sent_.find(mark);
+  if (sent == sent_.end()) return 0;
+  sent->second.is_settled = true;
+  sent->second.has_dropped |= has_dropped;
+  return last_number_;
+}
+
+void OverdueNotices::settle_again(PeerRef peer) {
+  const auto sent = sent_.find(mark_of(peer));
+  if (sent == sent_.end() || !sent->second.is_settled || sent->second.has_dropped) return;
+  interest::pb::Frame frame;
+  frame.mutable_missed()->set_settled(last_number_);
+  send_(peer, frame, {});
 }
 
 void OverdueNotices::flush(bool all) {
@@ -158,6 +166,21 @@ void OverdueNotices::on_settled(PeerRef publisher, std::uint64_t number) {
     awaited_.erase(found);
 }
 
+// Gives the publisher another heartbeat, unless its process is known to have ended. Its settlement
+// may have been lost, so it is sent its notice.
+void OverdueNotices::ask_publisher(Awaited& awaited) {
+  const std::optional<Id> id = durable::id_in(awaited.notice.publisher_id());
+  if (const PeerRef peer = id ? host_.env.peers().find(*id) : PeerRef()) {
+    if (mark_of(peer) != awaited.notice.publisher() || host_.pastry.has_left(peer) ||
+        host_.env.link_status(peer).refused)
+      return;
+    interest::pb::Frame frame;
+    *frame.mutable_missed()->add_overdue() = awaited.notice;
+    send_(peer, frame, {});
+  }
+  awaited.deadline = host_.env.now() + host_.heartbeat();
+}
+
 void OverdueNotices::sweep_later() {
   if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(sweep_interval);
 }
@@ -167,8 +190,7 @@ void OverdueNotices::tick() {
   MonoTime wake_at = never;
   for (auto next = awaited_.begin(); next != awaited_.end();) {
     Awaited& awaited = next->second;
-    if (now >= awaited.deadline && now < awaited.latest_deadline && !has_ended(awaited.notice))
-      awaited.deadline = now + host_.heartbeat();
+    if (now >= awaited.deadline && now < awaited.latest_deadline) ask_publisher(awaited);
     if (now < awaited.deadline) {
       wake_at = std::min(wake_at, awaited.deadline);
       ++next;
@@ -182,12 +204,12 @@ void OverdueNotices::tick() {
   }
   if (now >= sweep_at_) {
     repeater_.forget_old(now);
-    std::erase_if(sent_at_, [&](const auto& one) { return now > one.second + notice_lifetime; });
+    std::erase_if(sent_, [&](const auto& one) { return now > one.second.at + notice_lifetime; });
     // A settlement is remembered for longer than a repeater may repeat its notice.
     std::erase_if(settled_,
                   [&](const auto& one) { return now > one.second.at + 4 * notice_lifetime; });
     sweep_at_ =
-        repeater_.empty() && sent_at_.empty() && settled_.empty() ? never : now + sweep_interval;
+        repeater_.empty() && sent_.empty() && settled_.empty() ? never : now + sweep_interval;
   }
   host_.env.wake_at(std::min({wake_at, sweep_at_, flush_at_}));
 }

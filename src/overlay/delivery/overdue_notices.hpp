@@ -4,8 +4,8 @@
 // The publisher tells the table's group that the peer is overdue. Later it tells the peer itself
 // that it has *settled*: everything is confirmed, or reported as dropped. The peer reports a
 // possible loss if it gets the notice but no settlement. The root of the table's group and its
-// neighbours are *repeaters*, which send the notice to the peer when they next hear from it. In a
-// large ring, so are a few of the publisher's neighbours.
+// neighbours are *repeaters*, which send the notice to the peer when they next hear from it. So are
+// a few of the publisher's neighbours, because it may be cut off from that root.
 #pragma once
 
 #include <map>
@@ -29,7 +29,9 @@ class OverdueNotices {
   // A copy for one of the peer's entries is being kept, or has been dropped.
   void note(PeerRef peer, bool is_route, bool is_dropped);
   // Returns what Missed::settled is to say, or 0 if no notice about the peer has been sent.
-  std::uint64_t settle(PeerRef peer);
+  std::uint64_t settle(PeerRef peer, bool has_dropped);
+  // The peer has returned a notice, because it lacks the settlement.
+  void settle_again(PeerRef peer);
   // Sends the notices that are due, or all of them.
   void flush(bool all = false);
 
@@ -57,6 +59,11 @@ class OverdueNotices {
     interest::pb::Overdue notice;
     MonoTime due = {};
   };
+  struct Sent {
+    MonoTime at = {};
+    bool is_settled = false;
+    bool has_dropped = false;  // A report may have been lost together with the settlement.
+  };
   // A notice about this peer. It becomes a loss report unless its publisher settles in time.
   struct Awaited {
     interest::pb::Overdue notice;
@@ -72,7 +79,7 @@ class OverdueNotices {
   Mark mark_of(PeerRef peer) const;
   Duration settlement_timeout() const;
   bool is_near_root() const;
-  bool has_ended(const interest::pb::Overdue& notice) const;
+  void ask_publisher(Awaited& awaited);
   void extend_wait(PeerRef publisher);
   void stamp(Mark peer, interest::pb::Overdue& notice);
   void tell_repeaters(Mark peer, interest::pb::Overdue& notice);
@@ -85,7 +92,7 @@ class OverdueNotices {
 
   // As a publisher, this peer keeps these by overdue peer.
   std::map<Mark, Unsent> unsent_;
-  std::map<Mark, MonoTime> sent_at_;
+  std::map<Mark, Sent> sent_;
   std::uint64_t last_number_ = 0;
   MonoTime flush_at_ = never;
 

@@ -399,7 +399,13 @@ void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
     receiver_.report_missed(dropped.filter(), dropped.count(), cause);
   }
   for (const std::uint64_t route : missed.diverted()) receiver_.report_diverted(route);
-  for (const interest::pb::Overdue& notice : missed.overdue()) notices_.on_notice(notice, true);
+  for (const interest::pb::Overdue& notice : missed.overdue()) {
+    if (notice.publisher() == host_.own_mark()) {
+      notices_.settle_again(from);
+    } else {
+      notices_.on_notice(notice, true);
+    }
+  }
   if (missed.settled() != 0) notices_.on_settled(from, missed.settled());
   for (const Id& group : advertiser_.groups_named(names, true)) report_missed(group);
   names = {missed.bypassed_roots().begin(), missed.bypassed_roots().end()};

@@ -407,6 +407,13 @@ class GuaranteeChecker {
     if (loss.cause == LossCause::slow_subscriber) return one.may_drop;
     if (loss.cause == LossCause::congestion && one.is_unawaited) return true;
     if (one.has_resumed && loss.cause == LossCause::not_subscribed) return true;
+    // failures.md: a message from just before the join cannot be told from one that is owed.
+    if (loss.count == 0 && has_fault(one.asked_at, one.joined_at + std::chrono::seconds(1),
+                                     [&](const FaultRecord& fault) {
+                                       return fault.kind == FaultKind::stop &&
+                                              fault.from >= one.asked_at;
+                                     }))
+      return true;
     // A client's last worker learns of the jobs that nobody has taken over from it.
     if (one.is_client && !one.queue_group.empty() && loss.count != 0 && one.ended_at <= loss.at)
       return true;

@@ -134,6 +134,8 @@ void VirtualSubscriber::receive() {
   if (cluster_.now() < stalled_until_) return receive_after(stalled_until_ - cluster_.now());
   for (const canopy::Event& event : std::exchange(session_->events, {})) {
     if (std::holds_alternative<Detached>(event)) return leave();
+    // The listener disconnects a NATS client that has lost messages by being slow.
+    if (nats_ && nats_->has_overflowed() && std::holds_alternative<Lost>(event)) return leave();
     if (const auto* message = std::get_if<Message>(&event); message && message->request)
       reply(*message);
   }

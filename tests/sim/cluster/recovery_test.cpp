@@ -4,6 +4,7 @@
 
 #include <canopy/pattern.hpp>
 
+#include "overlay/interest/host.hpp"
 #include "overlay/scribe/recovery/context.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
@@ -84,6 +85,18 @@ TEST_F(Recovering, ANatsClientIsNotWarnedWhileAPublisherThatOwesItMessagesIsPaus
   cluster->pause(0, 15s);
   cluster->run_for(40s);
   expect_only_delayed(client);
+}
+
+TEST_F(Recovering, ANatsClientIsToldIfAPublisherDiesBeyondACutWithTheTablesRoot) {
+  start_with_root(4);
+  const NodeIndex publisher = add_root(interest::table_group_id());
+  const VirtualSubscriber& client = join(1, "news", {.native = false});
+  publish_for(2s, publisher, "news");
+  cluster->cut({2, publisher}, 2s);
+  publish_for(1s, publisher, "news");
+  cluster->kill(publisher);
+  cluster->run_for(failure_aftermath);
+  EXPECT_FALSE(client.record().losses.empty());
 }
 
 TEST_F(Recovering, ASubscriberThatResumesAtACutOffPeerGetsEachMessageOnce) {
