@@ -37,6 +37,16 @@ TEST_P(ManyNames, AFeedFillsThreeQuartersOfTheLink) {
   expect_carried({.names = 200, .load = 0.75, .seconds = 10});
 }
 
+// The root's first copies queue on its link, and must not be sent again as pages.
+TEST_P(ManyNames, FourPublishersOfOneNameFillMostOfTheLink) {
+  for (std::uint64_t seed = 3; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    NamesOptions options{.seed = seed, .names = 1, .publishers = 4, .load = 0.85, .seconds = 12};
+    options.shared = true;
+    expect_carried(options);
+  }
+}
+
 TEST_P(ManyNames, EachNameMayHaveOtherSubscribers) {
   expect_carried({.names = 40, .subscribers = 6, .seconds = 10});
 }

@@ -18,11 +18,23 @@ std::size_t cached_cost(const Page& page, const Buffer& encoded) {
   return bookkeeping_bytes + encoded.size() + page.batches.size() * sizeof(KeptBatch);
 }
 
+// The first batches of a direct path overtake the publisher's last ones in the tree. If those are
+// still queued for the asker, a page would only repeat them, and prolong the queue.
+bool may_be_queued(const Context& context, const Group& group, PeerRef asker, const Fetch& fetch) {
+  const auto is_publisher = [&](const wire::PathRef& path) {
+    return context.table.peers().id(path.publisher) == fetch.stream.publisher;
+  };
+  return !fetch.repeated && group.children.contains(asker) &&
+         std::ranges::any_of(group.paths(), is_publisher) &&
+         context.core.pastry.group_backlog(asker, fetch.group) != 0;
+}
+
 }  // namespace
 
 void Fetches::on_fetch(Group& group, PeerRef from, const Fetch& fetch) {
   const std::pair key(fetch.group, fetch.stream);
   if (fetch.until <= fetch.after || is_being_answered(context_, from, fetch) ||
+      may_be_queued(context_, group, from, fetch) ||
       (entries_.size() >= fetch_entries_max && !entries_.contains(key)))
     return;
   Entry& entry = entries_[key];
