@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 struct NoOwner final : interest::Changes::Owner {
   void on_news(const interest::Table::News& /*news*/) override {}
-  void on_answered(std::uint64_t /*filter*/) override {}
+  void on_answered(std::uint64_t /*filter*/, bool /*is_complete*/) override {}
 };
 
 // Returns the MiB in flight after some round trips to a member that takes everything.
