@@ -127,16 +127,19 @@ class NetworkTest(ClusterCase):
         hidden, b, c, publisher = self.hosts("abcd")  # a and d are not neighbours
         self.add_firewall(hidden)
         for peer in (b, c, hidden):
-            peer.launch("--leaf-set", "2", *joins([b] * (peer is not b)))
+            peer.launch("--leaf-set", "2", "--nats", "127.0.0.1:4222", "--nats-allow-anonymous",
+                        *joins([b] * (peer is not b)))
             self.wait_for_log(peer, "active in the ring")
-        reader = self.enterContext(Process(self.folder / "reader", hidden.client(
-            "join", "--json", "--pattern", "n.*", "--queue-group", "q")))
-        reader.wait_for_log("joined")
+        subscribe = (r"exec 3<>/dev/tcp/127.0.0.1/4222; "
+                     r"printf 'CONNECT {}\r\nSUB n.* 1\r\nPING\r\n' >&3; exec cat <&3")
+        reader = self.enterContext(Process(self.folder / "reader",
+                                           [*hidden.before, "bash", "-c", subscribe]))
+        reader.wait_for_log("PONG")
         publisher.launch("--leaf-set", "2", *joins([b]))
         self.wait_for_log(publisher, "active in the ring")
         self.assertEqual(publisher.try_cli("publish", "n.1", "hello").returncode, 0)
-        self.wait(lambda: "hello" in reader.output() or "lost" in reader.output(), "an event")
-        self.assertNotIn("lost", reader.output())
+        reader.wait_for_log("hello")
+        self.assertNotIn("may have missed", hidden.output())
 
     def test_a_peer_behind_a_firewall_joins_over_its_own_connections(self):
         *ring, hidden = self.hosts("abcd")

@@ -39,7 +39,7 @@ routes: none, because nobody has joined the name itself
         self.enterContext(self.join(self.last, "--pattern", "*"))
         tree = self.ask(self.first, "tree", "prices")
         self.assertEqual((tree["routes"], tree["path"]["routes"], tree["path"]["path"]),
-                         ("none", "unknown", "tree_and_matches"))
+                         ("none", "none", "tree_and_matches"))
 
     def test_the_daemon_claims_nothing_that_only_the_root_knows(self):
         # Every daemon has a record of an ordered group, which keeps publishers off its routes.
