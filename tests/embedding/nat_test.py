@@ -120,10 +120,11 @@ class BehindNat(RingCase):
             one.publish("missing")
             one.flush()
         one.take_failures()
-        with other.subscribe("full.*", pattern=True, flow="drop") as messages:
+        with (other.subscribe("full.*", pattern=True, flow="drop") as messages,
+              other.subscribe("full.*", pattern=True) as arrivals):
             for _ in range(80):
                 other.publish("full.x", bytes(1_000_000))
-                other.flush()
+                take(arrivals)
             with self.assertRaisesRegex(canopy.Lost, ADVICE):
                 take(messages)
 

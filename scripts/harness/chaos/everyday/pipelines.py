@@ -15,7 +15,7 @@ from harness.waiting import poll
 DEPTH_MAX = 3
 # A topic retries after up to 20 s, and a daemon waits 30 s for a silent peer.
 STALL_S = 35
-GROUP_READERS = ("join", "dropping", "exec", "pattern", *["worker"] * 4,
+GROUP_READERS = ("join", "dropping", "exec", "join", "pattern", *["worker"] * 4,
                  "events", "python", "nats", "nats", "nats-wildcard", "nats-queue")
 CONSUMERS = ("consumer", "consumer-exec")
 JOB_READERS = ("exec", "worker", "consumer-exec", "queue-work")
