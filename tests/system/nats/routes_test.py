@@ -6,7 +6,7 @@ import unittest
 from harness.clients.nats import Message, pub
 from harness.process import suspend
 from nats_case import ANONYMOUS, NatsCase
-from support.waiting import DEADLINE_S, until
+from support.waiting import until
 
 
 class Routes(NatsCase):

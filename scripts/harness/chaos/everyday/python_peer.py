@@ -26,6 +26,7 @@ def publish(node: canopy.Node) -> None:
             node.flush()
             emit()
         except canopy.Error as error:
+            node.take_failures()  # Otherwise every later flush raises the same error.
             emit(error=str(error))
 
 
