@@ -30,6 +30,7 @@ class DataPaths : public testing::Test {
 
   std::vector<double> copies() const {
     std::vector<double> result;
+    result.reserve(tree_.nodes.size());
     for (const TreeNode& node : tree_.nodes) result.push_back(node.copies);
     return result;
   }

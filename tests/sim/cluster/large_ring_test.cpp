@@ -74,6 +74,7 @@ class LargeRing : public ClusterFixture {
 TEST_F(LargeRing, OwnersShareRoundsThatOnlyTheRootStarts) {
   const NodeIndex root = ancestors(deepest()).front();
   std::vector<std::uint64_t> before;
+  before.reserve(peers);
   for (NodeIndex node = 0; node < peers; ++node)
     before.push_back(cluster->interest_counter(node, "pattern.rounds"));
   subscribe_everywhere();

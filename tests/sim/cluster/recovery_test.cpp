@@ -139,6 +139,7 @@ TEST_F(Recovering, CostsThePublisherOneCopyForAnyNumberOfMembers) {
   }
   const NodeIndex root = add_root(PeerCluster::id_of("news"));
   std::vector<VirtualSubscriber*> all;
+  all.reserve(members);
   for (NodeIndex node = 0; node < members; ++node) all.push_back(&cluster->subscribe(node, "news"));
   cluster->run_for(5s);
   publish_for(1s, members, "news");
