@@ -63,6 +63,19 @@ struct Fleet : SimulatedRing {
   const FileSet large{{"data", noise(random, 400'000)}};
 };
 
+TEST(Distribution, ASendSucceedsOnlyOnceItsLastAnnouncementIsStored) {
+  for (const Duration outage : {10s, 100s}) {
+    Fleet fleet(1);
+    const SimulatedProcess& sender = fleet.send(fleet.large);
+    ASSERT_TRUE(fleet.reach(100'000));
+    fleet.rootless_until = fleet.now + outage;
+    const FileTransfer sent = fleet.finish(sender);
+    const bool is_listed = Catalog().read(fleet.last["g"].view()).offers(0).succeeded();
+    EXPECT_EQ(is_listed, outage == 10s);
+    EXPECT_EQ(sent.state, is_listed ? TransferState::complete : TransferState::failed);
+  }
+}
+
 TEST(Distribution, AllReceiversShareOneCopy) {
   Fleet fleet(100);
   fleet.one_way = 100ms;

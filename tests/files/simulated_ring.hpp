@@ -39,6 +39,7 @@ struct SimulatedRing {
   Duration backlog{};  // of an overloaded ring: from a publish's acknowledgement to its delivery
   Duration request_time_max = Duration::max();
   MonoTime now{std::chrono::hours(1)};
+  MonoTime rootless_until{};  // Announcements fail before this time.
   std::multimap<MonoTime, Env::Task> tasks;
   std::map<std::uint64_t, Interest> members;
   std::map<std::string, Buffer> last;
@@ -89,7 +90,8 @@ class SimulatedProcess final : public Env {
     MonoTime& free_at = free_at_[group];
     free_at = std::max(free_at, now()) + Duration(10 * payload.size());
     later(free_at - now() + ring_.one_way, [=, this] {
-      if (ring_.random.chance(ring_.loss)) return done({errc::lost_root, "lost"}, 0);
+      if (ring_.random.chance(ring_.loss) || (group == here.group && now() < ring_.rootless_until))
+        return done({errc::lost_root, "lost"}, 0);
       ring_.last[group] = payload;
       const auto deliver = [&ring = ring_, group, payload] {
         for (const Interest& member : ring.members_of(group))

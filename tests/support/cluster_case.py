@@ -55,7 +55,8 @@ class ClusterCase(unittest.TestCase):
         if not eventually(condition):
             daemons = [*self.all_peers[-9:], *self.gateways.values()]
             logs = "\n".join(daemon.errors()[-3000:] for daemon in daemons)
-            self.fail(f"timed out waiting for {what}\n{logs}")
+            # A long report is cut at its start, so the cause comes last.
+            self.fail(f"\n{logs}\ntimed out waiting for {what}")
 
     def wait_for_log(self, peer, text):
         self.wait(lambda: text in peer.output(), f"'{text}' in the log of {peer.name}")

@@ -24,6 +24,8 @@ constexpr Duration gathering_time = 1s;
 // One host may have several receivers.
 constexpr Duration transfer_time_min = 250ms;
 constexpr Duration closing_time = 3s;
+// How long a successful transfer waits for the daemons to store its last announcement.
+constexpr Duration listing_time_max = 30s;
 // Fetches may put the stream this far behind its rate limit.
 constexpr Duration fetch_allowance = 2s;
 
@@ -153,8 +155,11 @@ void Sender::announce() {
   }
   announce_at_ = env_.now() + announce_interval;
   ++unanswered_;
-  const auto done = [this](const Problem& problem, std::uint64_t) {
+  ++announced_;
+  const auto done = [this, number = announced_](const Problem& problem, std::uint64_t) {
     --unanswered_;
+    if (!problem) stored_ = std::max(stored_, number);
+    if (problem.is_final()) listing_ends_at_ = {};
     note_attempt(problem);
     if (problem.code == errc::no_such_group && !named_->is_member())
       stop({problem.code, env_.here.group + ": " + problem.text});
@@ -261,10 +266,7 @@ void Sender::wake() {
 
 void Sender::advance() {
   const MonoTime now = env_.now();
-  if (phase_ == Phase::closing) {
-    if (unanswered_ == 0 || now >= phase_ends_at_) outcome_ = result_;
-    return;
-  }
+  if (phase_ == Phase::closing) return close_if_due();
   if (!manifest_) return;
   if (phase_ == Phase::preparing && now >= phase_ends_at_ && reports_ && reports_->joined()) {
     phase_ = Phase::gathering;
@@ -283,6 +285,18 @@ void Sender::advance() {
   if (schedule_->wanted_bytes() <= hash_lead_bytes) preparation_->hash_some();
   if (phase_ != Phase::sending) return;
   if (!sealing_ && manifest_->complete() && schedule_->has_served_one()) confirm_source();
+}
+
+void Sender::close_if_due() {
+  const MonoTime now = env_.now();
+  const bool is_stored = stored_ == announced_;
+  if (outcome_ || (unanswered_ != 0 && now < phase_ends_at_)) return;
+  if (!is_stored && now < listing_ends_at_) return;
+  if (!is_stored && !result_)
+    result_ = {errc::unconfirmed,
+               "the receivers have the files, but no daemon has confirmed the group's list of "
+               "transfers, so other hosts may miss them"};
+  outcome_ = result_;
 }
 
 bool Sender::has_gathered() const {
@@ -443,6 +457,7 @@ void Sender::stop(const Problem& reason) {
   const bool announced = std::exchange(phase_, Phase::closing) != Phase::preparing;
   result_ = reason;
   phase_ends_at_ = env_.now() + closing_time;
+  if (!reason) listing_ends_at_ = env_.now() + listing_time_max;
   offer_.set_succeeded(!reason);
   const bool have_all_failed = offer_.stage() == Offer::SEALED && reason.code == errc::unconfirmed;
   if (is_sealed(offer_) && !have_all_failed) {

@@ -54,6 +54,7 @@ class Sender final : public Job {
   void confirm_source();
   void seal_if_due();
   void finish_if_settled();
+  void close_if_due();
 
   Env& env_;
   Content content_;
@@ -80,6 +81,9 @@ class Sender final : public Job {
   std::size_t unanswered_ = 0;            // announcements, creations and deletions
   std::optional<std::uint64_t> members_;  // peers with a receiver
   MonoTime phase_ends_at_ = never;        // when the phase stops waiting for others
+  std::uint64_t announced_ = 0;           // the number of the latest announcement
+  std::uint64_t stored_ = 0;              // and of the latest one that has been acknowledged
+  MonoTime listing_ends_at_{};            // A successful transfer waits for that until then.
   MonoTime catalog_due_at_ = never;
   MonoTime announce_at_ = never;
   MonoTime started_at_{};

@@ -23,7 +23,7 @@ class StoredCatalogs : public ClusterFixture {
     for (const auto& [id, bytes] : disks[node])
       if (!bytes.empty()) stored.emplace_back().ParseFromString(bytes);
     const auto write = [this, node](const Id& id, const std::string& bytes, const auto& done) {
-      cluster->peer(node).context().host.after(50ms, [=, this] {
+      cluster->peer(node).context().host.after(disk_time, [=, this] {
         if (disk_error == errc{}) disks[node][id] = bytes;
         done(disk_error == errc{} ? boost::system::error_code() : make_error_code(disk_error));
       });
@@ -105,6 +105,7 @@ class StoredCatalogs : public ClusterFixture {
   }
 
   std::map<NodeIndex, std::map<Id, std::string>> disks;
+  Duration disk_time = 50ms;
   errc disk_error = {};
   std::size_t missing = 0;
   Texts heard;
@@ -120,6 +121,14 @@ TEST_F(StoredCatalogs, AnAcknowledgedCatalogReachesEveryPeerOfALargeRingWithANew
   restart_all();
   add({.id = PeerCluster::id_of("g"), .transient = true});
   for (NodeIndex node = 0; node < 24; node += 3) EXPECT_EQ(read_at(node), Texts{catalog(1)});
+}
+
+TEST_F(StoredCatalogs, TheAcknowledgementWaitsForASlowDisk) {
+  start_with_disks(3);
+  disk_time = 8s;
+  publish(1, catalog(1));
+  restart_all();
+  EXPECT_EQ(read_at(0), Texts{catalog(1)});
 }
 
 // At any time, some leaf takes longer than a call's timeout.

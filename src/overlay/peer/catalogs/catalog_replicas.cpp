@@ -11,6 +11,7 @@ namespace {
 
 constexpr Duration catalog_read_timeout = std::chrono::seconds(1);
 constexpr Duration catalog_write_timeout = std::chrono::seconds(3);
+constexpr Duration own_disk_timeout = std::chrono::seconds(40);
 // A neighbour is not asked again for this long. A later catalog reaches the root by its publisher.
 constexpr Duration answer_lifetime = std::chrono::seconds(10);
 // How long a restarted peer waits for all of its neighbours, and for a majority.
@@ -32,6 +33,14 @@ std::function<void(Certainty)> after_all(std::size_t count, std::function<void(C
     tally->worst = std::max(tally->worst, certainty);
     --tally->left;
     if (tally->left == 0) done(tally->worst);
+  };
+}
+
+// For a result and its timeout: only the first call of the returned function runs `task`.
+std::function<void()> first_call_of(std::function<void()> task) {
+  return [pending = std::make_shared<std::function<void()>>(std::move(task))] {
+    const auto first = std::exchange(*pending, nullptr);
+    if (first) first();
   };
 }
 
@@ -60,12 +69,8 @@ void CatalogReplicas::returned() {
 
 void CatalogReplicas::published(const wire::GroupName& name, const std::string& token,
                                 const wire::Multicast& message, Task done) {
-  // The timeout and the writes both call this, and the first call counts.
-  const Task finish = [once = std::make_shared<Task>(std::move(done))] {
-    const Task first = std::exchange(*once, nullptr);
-    if (first) first();
-  };
-  env_.after(catalog_write_timeout, finish);
+  const Task finish = first_call_of(std::move(done));
+  env_.after(own_disk_timeout, finish);
   look_up(name, [=, this](const wire::GroupState* group) {
     if (group == nullptr) return finish();
     // The publish has succeeded, but that proves no right. The root may not have been asked, or may
@@ -77,7 +82,9 @@ void CatalogReplicas::published(const wire::GroupName& name, const std::string& 
       return finish();
     keep(*group, message, true);
     const Synced step = after_all(2, [finish](Certainty) { finish(); });
-    sync_with_root(*group, {Push::at_once, true, proof}, step);
+    const Task synced = first_call_of([step] { step(Certainty::complete); });
+    env_.after(catalog_write_timeout, synced);
+    sync_with_root(*group, {Push::at_once, true, proof}, [synced](Certainty) { synced(); });
     store_.when_written(group->group, [step] { step(Certainty::complete); });
   });
 }

@@ -34,7 +34,8 @@ class CatalogReplicas {
   void returned();
   CatalogStore& store() noexcept { return store_; }
 
-  // This peer has published a catalog. Calls `done` once it is stored, or after 3 s.
+  // This peer has published a catalog. Calls `done` once it is stored. It waits at most 3 s for
+  // other peers, and 40 s for its own disk.
   void published(const wire::GroupName& name, const std::string& token,
                  const wire::Multicast& message, Task done);
   // A catalog has come through the group's tree.
