@@ -73,4 +73,30 @@ bool Stamp::is_outdated(const interest::NameRecord* record) const noexcept {
   return record->restricted != 0 && record->list_mark != list_mark;
 }
 
+std::optional<wire::UniformBatch> unstamp_run(const wire::MessageId& publisher,
+                                              const wire::Batch& named,
+                                              const Recipient& recipient) {
+  const std::string_view first = wire::BatchReader(named.body.view(), named.count).next();
+  if (named.count == 1 || !wire::NamedEntry::is_valid(first)) return std::nullopt;
+  const wire::NamedEntry entry = wire::NamedEntry::parse(first);
+  const auto stamp = Stamp::is_on(entry.content) ? Stamp::parse(entry.content) : std::nullopt;
+  if (!stamp || stamp->is_unpaced || entry.name.empty() || !stamp->admits(recipient))
+    return std::nullopt;
+  const std::size_t content_offset = first.size() - stamp->content.size();
+  const std::string_view name_and_stamp =
+      first.substr(0, content_offset).substr(sizeof(entry.number));
+  wire::BatchWriter plain;
+  plain.reserve(named.body.size(), 0);
+  for (wire::BatchReader reader(named.body.view(), named.count); !reader.done();) {
+    const std::string_view bytes = reader.next();
+    if (bytes.size() <= content_offset ||
+        wire::load_big_endian<std::uint64_t>(bytes.data()) != entry.number + plain.count() ||
+        !bytes.substr(sizeof(entry.number)).starts_with(name_and_stamp))
+      return std::nullopt;
+    plain.append_encoded(bytes.substr(content_offset));
+  }
+  return wire::UniformBatch{
+      {publisher.publisher, publisher.incarnation, entry.number}, entry.name, plain.finish()};
+}
+
 }  // namespace canopy::delivery

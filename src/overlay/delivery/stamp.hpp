@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "overlay/interest/index.hpp"
+#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::delivery {
 
@@ -44,5 +45,11 @@ struct Stamp {
   std::string_view content;
   bool is_unpaced = false;  // The group was created so that publishers wait for no subscriber.
 };
+
+// The usual batch of a busy created group has one name, one stamp and consecutive ids. This takes
+// the stamps off such a batch in one pass, if the recipient may have it and the group is paced. The
+// result's name refers to `named`.
+std::optional<wire::UniformBatch> unstamp_run(const wire::MessageId& publisher,
+                                              const wire::Batch& named, const Recipient& recipient);
 
 }  // namespace canopy::delivery

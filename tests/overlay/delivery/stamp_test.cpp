@@ -31,5 +31,28 @@ TEST(Stamp, OfAnEmptyListAdmitsNobody) {
   EXPECT_FALSE(Stamp::parse(Stamp::encode(group))->admits({{}, Id()}));
 }
 
+TEST(Stamp, ComesOffInOnePassOnlyIfNoMessageDiffersFromTheFirst) {
+  wire::GroupState group;
+  const std::string open = Stamp::encode(group) + "content";
+  group.access = std::make_shared<wire::AccessList>(wire::AccessList{.join = {false}});
+  const std::string closed = Stamp::encode(group) + "content";
+  const std::string withheld = open.substr(0, open.find("content"));
+  const auto unstamp = [](const wire::NamedEntry& first, const wire::NamedEntry& second) {
+    wire::BatchWriter named;
+    first.append_to(named);
+    second.append_to(named);
+    const auto run = unstamp_run({}, named.finish(), {{}, Id()});
+    return run ? std::string(wire::slice_batch(run->batch.body, 2, 1, 1).view()) : "general";
+  };
+  EXPECT_EQ(unstamp({7, "a", open}, {8, "a", open + "2"}), "content2");
+  for (const wire::NamedEntry& second : {wire::NamedEntry{9, "a", open},
+                                         {8, "b", open},
+                                         {8, "a", closed},
+                                         {8, "a", withheld},
+                                         {8, "a", "content"}})
+    EXPECT_EQ(unstamp({7, "a", open}, second), "general");
+  EXPECT_EQ(unstamp({7, "a", closed}, {8, "a", closed}), "general");
+}
+
 }  // namespace
 }  // namespace canopy::delivery

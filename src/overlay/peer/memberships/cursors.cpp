@@ -128,11 +128,19 @@ bool Cursors::admits(Follower& follower, const wire::Multicast& multicast) {
 
 void Cursors::pass_to_pattern(std::span<Follower> followers, const delivery::Recipient& recipient,
                               const wire::Multicast& multicast) {
-  const auto [batch, lost, is_unpaced] =
-      interest_.receive(multicast.id, {multicast.body, multicast.count}, recipient,
-                        multicast.chain.delayed ? Arrival::recovered : Arrival::live);
-  if (is_unpaced) flow_.stop_pacing(multicast.group);
-  const Run run = decoder_.to_run(recipient.creator, multicast.id, batch);
+  const wire::Batch named{multicast.body, multicast.count};
+  const Arrival arrival = multicast.chain.delayed ? Arrival::recovered : Arrival::live;
+  const auto uniform = arrival == Arrival::live
+                           ? delivery::unstamp_run(multicast.id, named, recipient)
+                           : std::nullopt;
+  Run run = uniform ? decoder_.to_run(recipient.creator, *uniform) : Run{};
+  std::optional<std::uint64_t> lost;
+  if (run.count == 0) {
+    const auto received = interest_.receive(multicast.id, named, recipient, arrival);
+    if (received.is_unpaced) flow_.stop_pacing(multicast.group);
+    run = decoder_.to_run(recipient.creator, multicast.id, received.batch);
+    lost = received.lost;
+  }
   for (Follower& follower : followers) {
     const bool is_due = !follower.resuming || admits(follower, multicast);
     if (!is_due) continue;

@@ -53,4 +53,13 @@ Run MessageDecoder::to_run(const std::string& creator, const wire::MessageId& pu
   return run;
 }
 
+Run MessageDecoder::to_run(const std::string& creator, const wire::UniformBatch& uniform) const {
+  if (!is_valid(uniform.batch.body, uniform.batch.count)) return {};
+  Run run{{}, uniform.batch.count};
+  run.message.group = {std::string(uniform.name), creator};
+  run.message.id = to_message_id(uniform.first);
+  run.message.payload = to_payload(uniform.batch.body);
+  return run;
+}
+
 }  // namespace canopy::node

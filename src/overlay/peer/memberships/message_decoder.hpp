@@ -27,6 +27,8 @@ class MessageDecoder {
 
   Run to_run(const std::string& creator, const wire::MessageId& publisher,
              const wire::Batch& named);
+  // The batch must have several messages. Its count is 0 if any is malformed.
+  Run to_run(const std::string& creator, const wire::UniformBatch& uniform) const;
 
   bool is_valid(const Buffer& batch, std::uint32_t count) const;
   std::uint64_t malformed() const noexcept { return malformed_; }
