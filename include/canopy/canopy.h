@@ -139,13 +139,25 @@ enum {
   CANOPY_EVENT_NO_LAST = 3,  /* the option "last" has found no message */
   CANOPY_EVENT_PRESENCE = 4, /* the group has `count` members */
   CANOPY_EVENT_END = 5,      /* the last event; `code` is 0 or an error, which `text` explains */
-  CANOPY_EVENT_REPLY = 6     /* from the peer `text`, with the status `code` */
+  CANOPY_EVENT_REPLY = 6,    /* from the peer `text`, with the status `code` */
+  CANOPY_EVENT_SYNC = 7      /* `code` is one of the states below, and `text` its name */
+};
+
+/* With the option "last", a group with "keep-last" gives the last message of each name. The
+ * subscription is current from CANOPY_SYNC_CAUGHT_UP until any other state. */
+enum {
+  CANOPY_SYNC_CAUGHT_UP = 1,
+  CANOPY_SYNC_RESET = 2,  /* the names that do not come again until it has caught up are gone */
+  CANOPY_SYNC_BEHIND = 3, /* changes have expired, so only the last of each name follows */
+  CANOPY_SYNC_DAEMON_UNREACHABLE = 4,
+  CANOPY_SYNC_LOG_UNREACHABLE = 5
 };
 
 enum {
   CANOPY_FLAG_REQUEST = 1, /* the sender waits for canopy_reply() */
   CANOPY_FLAG_LAST = 2,    /* it was published before this subscription began */
-  CANOPY_FLAG_TO_ONE = 4   /* no other subscriber has it */
+  CANOPY_FLAG_TO_ONE = 4,  /* no other subscriber has it */
+  CANOPY_FLAG_REMOVAL = 8  /* it was published with the option "remove" */
 };
 
 /* Names and values are null-terminated, but may also contain null bytes. */

@@ -18,6 +18,9 @@ namespace canopy {
 struct Retention {
   std::chrono::milliseconds age = {};
   std::uint64_t bytes = 0;
+  // The last message of each name is also kept in a table, which no limit or purge touches.
+  // JoinOptions::last reads it.
+  bool keep_last = false;
   friend bool operator==(const Retention&, const Retention&) = default;
 };
 
@@ -25,6 +28,7 @@ struct Retention {
 struct RetentionChange {
   std::optional<std::chrono::milliseconds> age = {};
   std::optional<std::uint64_t> bytes = {};
+  bool keep_last = false;  // Turns it on, for the messages that the log retains and all later ones.
 };
 
 // The first message that a subscription receives.

@@ -2,6 +2,7 @@
 // get, and who the members are. Plain values, safe to pass between threads.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <compare>
 #include <cstdint>
@@ -48,6 +49,12 @@ const char* to_string(GroupMode mode) noexcept;
 // Key-value pairs that the publisher set, in its order; keys may repeat.
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
+// A message with this header removes its name (PublishOptions::remove).
+inline constexpr std::string_view removal_header = "canopy-removed";
+inline bool has_removal_header(const Headers& headers) {
+  return std::ranges::contains(headers, removal_header, &Headers::value_type::first);
+}
+
 // Names a message for ever: a retry carries the same one.
 struct MessageId {
   Key publisher;
@@ -84,6 +91,8 @@ struct Message {
   // When a durable group stored it, in Unix milliseconds by the gateway's clock. It is 0 unless the
   // message was read from the log, as every replayed message is.
   std::uint64_t stored_at_ms = 0;
+
+  bool is_removal() const { return has_removal_header(headers); }
 };
 
 // Messages that could not be got any more (ordered groups), or came so late that
@@ -160,6 +169,24 @@ struct RequestEnded {
   friend bool operator==(const RequestEnded&, const RequestEnded&) = default;
 };
 
-using Event = std::variant<Message, Gap, Lost, Presence, NoLast, Detached, RequestEnded>;
+// The numbers are part of the C API.
+enum class SyncState : std::uint8_t {
+  caught_up = 1,  // It has the last message of every name, and the changes follow.
+  // All names follow again. Those that have not come by the next `caught_up` no longer exist.
+  reset = 2,
+  behind = 3,  // Changes have expired unread, so only the last one of each name follows.
+  daemon_unreachable = 4,
+  log_unreachable = 5,
+};
+const char* to_string(SyncState state) noexcept;
+
+// Says whether a subscription with JoinOptions::last to a group with Retention::keep_last is
+// current. It is from `caught_up` until any other state.
+struct Sync {
+  SyncState state = SyncState::caught_up;
+  friend bool operator==(const Sync&, const Sync&) = default;
+};
+
+using Event = std::variant<Message, Gap, Lost, Presence, NoLast, Detached, RequestEnded, Sync>;
 
 }  // namespace canopy

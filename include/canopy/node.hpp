@@ -185,6 +185,17 @@ class Node {
                                           std::move(group), options);
   }
 
+  // Reads the last message of each name in a durable group with Retention::keep_last, and keeps
+  // them current. It completes when it has them all.
+  //
+  // Completion: void(error_code, Watch). As async_join, and unsupported if the group has another
+  // mode or lacks that setting. Cancellation gives the membership up.
+  template <class Token>
+  auto async_watch(GroupName group, WatchOptions options, Token&& token) {
+    return detail::initiate<Watch>(std::forward<Token>(token), &detail::NodeRef::watch, ref_,
+                                   std::move(group), std::move(options));
+  }
+
   // Sends a message to all members; who publishes need not be one. In an ordered
   // group a node's messages come in the order of its calls, except that one whose
   // publish has failed may come later, or never.

@@ -58,6 +58,13 @@ struct PublishOptions {
   bool expects_reply = false;
   // With `sender`: the completion may come 5 ms later, which saves receipts for small messages.
   bool unhurried = false;
+  // Removes the name from a durable group with Retention::keep_last. It implies `require_storage`.
+  bool remove = false;
+  // The durable group stores the message only if its name's last message has this position, where
+  // 0 stands for none or a removal. Otherwise the publish fails with errc::conflict and
+  // ErrorCause::wrong_last_position, and the result has the actual position. It implies
+  // `require_storage`.
+  std::optional<std::uint64_t> if_position = {};
 };
 
 // A part of the tree that did not confirm in time, or was lost within the time

@@ -63,6 +63,8 @@ struct JoinOptions {
   // The group's last message comes first, marked, and then what follows it; NoLast, if
   // there was none, within some seconds. Where something is published just then,
   // that may come in its stead. If a loss includes the last message, that follows the report.
+  // A group with Retention::keep_last gives the last message of each name, in the order of the
+  // names, then Sync, and then the changes. Only such a group allows `filter` with this option.
   bool last = false;
   // Unset selects the node's default. A member of a queue group never lags: unless its policy is
   // FlowPolicy::drop, publishers wait for it.

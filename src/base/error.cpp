@@ -163,7 +163,8 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
       return "the message was not stored, although live subscribers may have got it: this peer "
              "knows of no durable group that has its name or captures it with --subjects";
     case ErrorCause::wrong_log: return "the durable group is not the expected one";
-    case ErrorCause::wrong_last_position: return "the last position is not the expected one";
+    case ErrorCause::wrong_last_position:
+      return "not stored, because the last position is not the expected one: read it again";
     case ErrorCause::wrong_last_id: return "the last publish id is not the expected one";
     case ErrorCause::unchecked_condition:
       return error == errc::limit

@@ -52,7 +52,8 @@ void EventBatch::add_event(const GroupName& group, const Event& event) {
         add(CANOPY_EVENT_MESSAGE, message->group, message->payload, message->headers);
     added.flags = (message->request ? CANOPY_FLAG_REQUEST : 0) |
                   (message->last ? CANOPY_FLAG_LAST : 0) |
-                  (message->anycast ? CANOPY_FLAG_TO_ONE : 0);
+                  (message->anycast ? CANOPY_FLAG_TO_ONE : 0) |
+                  (message->is_removal() ? CANOPY_FLAG_REMOVAL : 0);
     added.epoch = message->epoch;
     added.position = message->position;
     messages_.back() = message;
@@ -74,6 +75,10 @@ void EventBatch::add_event(const GroupName& group, const Event& event) {
     if (detached->reason) added.text = keep(detached->reason.message());
   } else if (std::holds_alternative<NoLast>(event)) {
     add(CANOPY_EVENT_NO_LAST, group);
+  } else if (const auto* sync = std::get_if<Sync>(&event)) {
+    canopy_event& added = add(CANOPY_EVENT_SYNC, group);
+    added.code = std::to_underlying(sync->state);
+    added.text = to_string(sync->state);
   }
 }
 

@@ -6,6 +6,7 @@
 #include "node/node_core.hpp"
 #include "overlay/wire/key_header.hpp"
 #include "overlay/wire/named_batch.hpp"
+#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::node {
 namespace {
@@ -35,7 +36,8 @@ bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
          a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group &&
          a.require_storage == b.require_storage && a.sender == b.sender &&
-         a.expects_reply == b.expects_reply && a.unhurried == b.unhurried && a.key == b.key;
+         a.expects_reply == b.expects_reply && a.unhurried == b.unhurried && a.key == b.key &&
+         !a.if_position && !b.if_position;
 }
 
 wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t end) {
@@ -89,6 +91,10 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
                             detail::Completion<PublishResult> done, Recipients recipients,
                             std::string_view condition) {
   wire::add_key_header(options.headers, options.key);
+  if (options.remove) {
+    wire::add_removal_header(options.headers);
+    options.require_storage = true;
+  }
   auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
   if (options.id.size() > wire::publish_id_bytes_max) size = errc::too_large;
   const bool has_id = !options.id.empty();

@@ -16,3 +16,6 @@ target_link_libraries(queue_gateway PRIVATE canopy::canopy)
 
 add_executable(coroutines coroutines.cpp)
 target_link_libraries(coroutines PRIVATE canopy::node)
+
+add_executable(feature_flags feature_flags.cpp)
+target_link_libraries(feature_flags PRIVATE canopy::node)

@@ -15,6 +15,7 @@
 #include <canopy/publish.hpp>
 #include <canopy/request.hpp>
 #include <canopy/subscription.hpp>
+#include <canopy/watch.hpp>
 
 namespace canopy::detail {
 
@@ -34,6 +35,7 @@ class NodeRef {
                   Completion<GroupDefinition> done) const;
   void delete_group(GroupName group, std::string secret, Completion<> done) const;
   void join(GroupName group, JoinOptions options, Completion<Subscription> done) const;
+  void watch(GroupName group, WatchOptions options, Completion<Watch> done) const;
   void publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                Completion<PublishResult> done) const;
   void anycast(GroupName&& group, const Payload& payload, AnycastOptions&& options,

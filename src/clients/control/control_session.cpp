@@ -289,6 +289,7 @@ PublishOptions ControlSession::options_of(const control::Publish& request) const
   options.only_queue_group = request.only_queue_group();
   options.expects_reply = request.expects_reply();
   options.unhurried = request.unhurried();
+  if (request.has_if_position()) options.if_position = request.if_position();
   return options;
 }
 

@@ -98,6 +98,8 @@ class ControlSink final : public clients::Sink {
     if (const auto* presence = std::get_if<Presence>(&event))
       *header.mutable_presence() = to_answer(*presence);
     if (std::holds_alternative<NoLast>(event)) header.mutable_no_last();
+    if (const auto* sync = std::get_if<Sync>(&event))
+      header.set_sync(std::to_underlying(sync->state));
     send(std::move(answer), position);
   }
 

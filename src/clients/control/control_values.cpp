@@ -86,7 +86,7 @@ control::AnswerEnvelope to_answer(const Message& message) {
 control::AnswerEnvelope to_answer(const Message& run, std::uint32_t count) {
   control::MessageBatch out;
   *out.mutable_id() = to_answer(run.id);
-  COPY(run, epoch, position, stored_at_ms);
+  COPY(run, epoch, position, stored_at_ms, last);
   out.set_count(count);
   const std::string_view bytes = run.payload.view();
   Buffer batch(std::shared_ptr<const char[]>(run.payload.owner(), bytes.data()), 0, bytes.size());

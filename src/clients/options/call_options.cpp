@@ -140,7 +140,9 @@ const CallTable<JoinOptions>& join_table() {
         parsed(&Join::until, node::parse_purge_end, node::purge_end_forms)},
        {{"until-end", flag, "", "Exit after the last message that a durable group has stored now"},
         sets(&Join::until_end)},
-       {{"last", flag, "", "Print the group's most recent message first"}, sets(&Join::last)},
+       {{"last", flag, "",
+         "First print the most recent message, of each name if the group has --keep-last"},
+        sets(&Join::last)},
        {{"presence", flag, "", "Report arrivals and departures on standard error"},
         sets(&Join::presence)},
        {{"no-anycast", flag, "", "Do not accept --to-one messages"},
@@ -176,7 +178,7 @@ const CallTable<JoinOptions>& join_table() {
        // The other clients accept these, although the first option may have no effect.
        {"prefetch", excludes, {"pattern"}, in_command, ", except in a queue group", "queue-group"},
 
-       {"last", excludes, {"from", "consumer", "filter"}, in_command}}};
+       {"last", excludes, {"from", "consumer"}, in_command}}};
   return *table;
 }
 
@@ -199,6 +201,12 @@ const CallTable<PublishChoices>& publish_table() {
         sets(&Publish::allow_empty)},
        {{"require-storage", flag, "", "Fail unless a durable group has stored the message"},
         sets(&PublishOptions::require_storage)},
+       {{"remove", flag, "", "Remove the name from a durable group with --keep-last"},
+        sets(&PublishOptions::remove)},
+       {{"if-position", numeral, "N",
+         "Store it only if the name's last message has this position; 0 if it has none"},
+        parsed(&PublishOptions::if_position, OptionValue<std::uint64_t>::parse,
+               "a position, or 0")},
        {{"require", numeral, "N", "Fail if fewer members confirm; implies --ack members"},
         positive(&Publish::require),
         in_command},
@@ -221,6 +229,8 @@ const CallTable<PublishChoices>& publish_table() {
         excludes,
         {"to-one", "to=one", "allow-empty", "ack=none"},
         in_command | in_http},
+       {"remove", excludes, {"to-one", "to=one", "allow-empty", "ack=none"}},
+       {"if-position", excludes, {"to-one", "to=one", "allow-empty", "ack=none"}},
        {"wait", needs, {"to-one"}}}};
   return *table;
 }
@@ -237,6 +247,9 @@ const CallTable<CreateChoices>& create_table() {
         parsed(&Create::max_age, node::parse_age, node::age_forms)},
        {{"max-size", numeral, "SIZE", "How much a durable group keeps (default 0, no limit)"},
         parsed(&Create::max_size, parse_byte_size, node::size_forms)},
+       {{"keep-last", flag, "",
+         "A durable group keeps the last message of each name, whatever its limits"},
+        sets(&Create::keep_last)},
        {{"subjects", list, "PATTERN,...",
          "A durable group also stores the names that match; repeatable"},
         store_subjects,
@@ -247,6 +260,7 @@ const CallTable<CreateChoices>& create_table() {
                            {{"auto", FlowPolicy::automatic}, {"drop", FlowPolicy::drop}})}},
       {{"max-age", needs, {"mode=durable"}},
        {"max-size", needs, {"mode=durable"}},
+       {"keep-last", needs, {"mode=durable"}},
        {"subjects", needs, {"mode=durable"}}}};
   return *table;
 }
@@ -277,14 +291,15 @@ PublishChoices read_publish(CallSource& source) {
   PublishChoices chosen;
   publish_table().read(source, chosen);
   if (chosen.require != 0) chosen.options.ack = Ack::members;
+  if (chosen.options.remove || chosen.options.if_position) chosen.options.require_storage = true;
   return chosen;
 }
 
 CreateChoices read_create(CallSource& source) {
   CreateChoices chosen;
   create_table().read(source, chosen);
-  chosen.options.retention = {chosen.max_age.value_or(Retention().age),
-                              chosen.max_size.value_or(0)};
+  chosen.options.retention = {chosen.max_age.value_or(Retention().age), chosen.max_size.value_or(0),
+                              chosen.keep_last};
   chosen.options.flow = chosen.flow.value_or(FlowPolicy::automatic);
   if (chosen.max_age) chosen.options.own_settings.emplace_back("max-age");
   if (chosen.max_size) chosen.options.own_settings.emplace_back("max-size");

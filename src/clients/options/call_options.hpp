@@ -27,6 +27,7 @@ struct CreateChoices {
   std::optional<std::chrono::milliseconds> max_age;
   std::optional<std::uint64_t> max_size;
   std::optional<FlowPolicy> flow;
+  bool keep_last = false;
 };
 
 enum class GroupCall : std::uint8_t { join, publish, create };

@@ -16,10 +16,10 @@ constexpr std::size_t recent_actions_max = 1024;
 
 // Other parameters may hold messages, tokens or the passwords in URLs.
 constexpr std::string_view logged_parameters[] = {
-    "name",           "queue",     "pool",      "account",           "consumer",    "filter",
-    "before",         "max_age",   "max_size",  "delete_duplicates", "Name",        "QueueName",
-    "QueueUrl",       "TopicArn",  "TargetArn", "SubscriptionArn",   "ResourceArn", "SourceArn",
-    "DestinationArn", "TaskHandle"};
+    "name",      "queue",          "pool",      "account",   "consumer",          "filter",
+    "before",    "max_age",        "max_size",  "keep_last", "delete_duplicates", "Name",
+    "QueueName", "QueueUrl",       "TopicArn",  "TargetArn", "SubscriptionArn",   "ResourceArn",
+    "SourceArn", "DestinationArn", "TaskHandle"};
 
 constexpr std::string_view routine_action_prefixes[] = {
     "Get",      "List",        "PeekMessage", "SendMessage", "SNS.Get",

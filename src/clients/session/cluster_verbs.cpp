@@ -14,6 +14,7 @@ void put_log(json::object& row, const ListedLog& log) {
   row["gateway"] = log.gateway;
   row["max_age_ms"] = history.retention.age.count();
   row["max_size"] = history.retention.bytes;
+  row["keep_last"] = history.retention.keep_last;
   if (log.orphaned) row["problem"] = "orphaned";
   if (log.restricted) {
     row["restricted"] = true;

@@ -351,7 +351,7 @@ void Feed::deliver(const Reader::Delivery& delivery) {
     return node::split_mixed_run(*run, delivery.count, [&](const Message& part, auto count) {
       later -= count;
       if (options_.cursor && !closed_) sink_->on_mark(delivery.mark.before(later));
-      if (part.epoch != 0) position_ = {part.epoch, part.position + count - 1};
+      if (part.epoch != 0 && !part.last) position_ = {part.epoch, part.position + count - 1};
       if (!closed_) sink_->on_messages(part, count, position_);
     });
   }

@@ -88,11 +88,16 @@ RetentionChange read_retention(Fields& fields) {
     limits.bytes = parse_byte_size(*text);
     if (!limits.bytes) fields.refuse("max_size", fmt::format("must be {}", node::size_forms));
   }
+  limits.keep_last = fields.flag("keep_last");
+  if (fields.find("keep_last") && !limits.keep_last)
+    fields.refuse("keep_last", "can only be turned on");
   return limits;
 }
 
 json::object describe_retention(const Retention& limits) {
-  return {{"max_age_ms", limits.age.count()}, {"max_size", limits.bytes}};
+  return {{"max_age_ms", limits.age.count()},
+          {"max_size", limits.bytes},
+          {"keep_last", limits.keep_last}};
 }
 
 json::object describe_creation(const CreateResult& created) {
@@ -150,8 +155,8 @@ VerbAction create_verb(Fields& parameters) {
 
 VerbAction set_retention_verb(Fields& parameters) {
   const RetentionChange limits = read_retention(parameters);
-  if (!limits.age && !limits.bytes)
-    throw InvalidRequest("give at least one of the parameters max_age and max_size");
+  if (!limits.age && !limits.bytes && !limits.keep_last)
+    throw InvalidRequest("give at least one of the parameters max_age, max_size and keep_last");
   return [limits](const VerbCall& call) {
     call.hub.node.async_set_retention(call.group, limits, call.token,
                                       call.answer(describe_retention));
@@ -243,6 +248,7 @@ json::object describe_history(const GroupHistory& history) {
           {"bytes", history.bytes},
           {"max_age_ms", history.retention.age.count()},
           {"max_size", history.retention.bytes},
+          {"keep_last", history.retention.keep_last},
           {"subjects", json::array(history.subjects.begin(), history.subjects.end())},
           {"consumers", std::move(consumers)},
           {"filters", std::move(filters)},

@@ -9,6 +9,7 @@
 //   m last position                 Chunk
 //   r table publisher incarnation   Receipt
 //   t time first position           Extent
+//   v name                          Chunk with the name's last message
 #pragma once
 
 #include "base/codec/big_endian.hpp"
@@ -51,6 +52,9 @@ inline std::uint64_t generation_of(const std::string& key_of_ids) {
 inline std::string extent_key(std::uint64_t time, std::uint64_t first) {
   return 't' + key_number(time) + key_number(first);
 }
+
+inline std::string value_key(const std::string& name) { return 'v' + name; }
+inline std::string_view name_in(std::string_view key_of_value) { return key_of_value.substr(1); }
 
 // Reads from `first` to the end of the keys that start with the same letter.
 inline queue::ReadRecords read_table(const std::string& first, std::size_t count_max) {

@@ -18,6 +18,8 @@ constexpr std::uint64_t idle_ids_ms_max = 60'000;
 constexpr std::uint64_t idle_names_ms_max = 3'600'000;
 // For each transaction, so that indexing a long log delays its other calls only briefly.
 constexpr std::size_t indexed_pages_max = 128;
+// More than one transaction can append, so that the filling of a table comes to an end.
+constexpr std::size_t applied_pages_max = 8;
 // A copy that does not fit would otherwise keep filling the disk.
 constexpr std::uint64_t renaming_pause_ms = 600'000;
 
@@ -60,7 +62,7 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
     return done(to_outcome(durable::failure(errc::conflict, ErrorCause::consumer_in_use)));
   if (call.kind() == Call::RENEW_LEASE || call.kind() == Call::RELEASE_LEASE)
     return done(to_outcome({}));
-  if (call.kind() == durable::Call::READ || call.kind() == durable::Call::SEEK) {
+  if (only_reads(call)) {
     queue::ReadRecords read = records_to_read(call);
     read.queue = request.queue;
     const auto answer = [self = shared_from_this(), name = request.queue, now = partition_.now(),
@@ -68,11 +70,12 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
       if (!outcome) return done(outcome.error());
       durable::Answer found = answer_read(call, std::move(get<queue::Records>(*outcome)));
       found.set_time(now);
+      if (call.kind() == Call::READ_VALUES) return done(to_outcome(found));
       self->add_times(name, std::make_shared<ChunkTimes>(std::move(found), call.time()), done);
     };
     return partition_.call(std::move(read), answer);
   }
-  if (call.kind() == durable::Call::CREATE && partition_.is_full())
+  if ((call.kind() == durable::Call::CREATE || call.keep_last()) && partition_.is_full())
     return done(
         to_outcome(durable::failure(errc::no_storage, ErrorCause::disk_full, partition_.owner)));
   Lane& lane = lanes_[request.queue];
@@ -160,6 +163,30 @@ void Logs::on_loaded(Lane& lane, queue::Result& result) {
   Transaction& transaction = lane.batches.front().transaction.emplace(
       std::move(loaded.records), now, partition_.opening + lane.number, partition_.clock_steps());
   for (const durable::Call& call : lane.batches.front().calls) transaction.prepare(call);
+  fill_table(lane);
+}
+
+void Logs::fill_table(Lane& lane) {
+  Batch& batch = lane.batches.front();
+  if (!batch.transaction->can_fill_table() || !partition_.has_room()) return trim(lane);
+  if (batch.pages_applied == applied_pages_max) {
+    if (lane.batches.size() == 1) lane.batches.emplace_back();  // It goes on without calls.
+    return trim(lane);
+  }
+  ++batch.pages_applied;
+  queue::ReadRecords read = batch.transaction->unapplied_chunks();
+  read.queue = lane.name;
+  read.number = lane.number;
+  run(lane, std::move(read), &Logs::on_unapplied);
+}
+
+void Logs::on_unapplied(Lane& lane, queue::Result& result) {
+  lane.batches.front().transaction->fill_table(get<queue::Records>(result).records);
+  fill_table(lane);
+}
+
+void Logs::trim(Lane& lane) {
+  const Transaction& transaction = *lane.batches.front().transaction;
   if (!transaction.exceeds_retention()) return prepare_ids(lane);
   queue::ReadRecords read = transaction.oldest_extents();
   read.queue = lane.name;
@@ -256,7 +283,8 @@ void Logs::on_repeated(Lane& lane, queue::Result& result) {
 
 void Logs::prepare_names(Lane& lane) {
   const Batch& batch = lane.batches.front();
-  if (std::ranges::none_of(batch.calls, asks_for_name)) return apply(lane);
+  if (batch.transaction->head().keep_last() || std::ranges::none_of(batch.calls, asks_for_name))
+    return apply(lane);
   auto& cached = names_.try_emplace(lane.name, partition_.id_budget).first->second;
   cached.used_at = partition_.now();
   cached.index.follow(lane.number, batch.transaction->head());
@@ -291,7 +319,9 @@ void Logs::apply(Lane& lane) {
   const bool has_room = partition_.has_room();
   const auto cause = !has_room && partition_.is_full() ? ErrorCause::disk_full : ErrorCause::none;
   for (durable::Call& call : batch.calls) {
-    const bool refused = !has_room && durable::is_append(call);
+    const bool awaits_table = batch.transaction->lacks_values() &&
+                              (call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE);
+    const bool refused = !has_room && (durable::is_append(call) || awaits_table);
     batch.answers.push_back(refused ? durable::failure(errc::no_storage, cause, partition_.owner)
                                     : batch.transaction->apply(std::move(call)));
   }

@@ -46,6 +46,7 @@ class Logs : public std::enable_shared_from_this<Logs> {
     std::optional<Transaction> transaction;
     std::vector<durable::Answer> answers;
     std::size_t pages_indexed = 0;
+    std::size_t pages_applied = 0;  // to the table
   };
   struct Lane {
     queue::QueueName name;
@@ -62,6 +63,9 @@ class Logs : public std::enable_shared_from_this<Logs> {
   void begin(Lane& lane);
   void load(Lane& lane, queue::Result& result);
   void on_loaded(Lane& lane, queue::Result& result);
+  void fill_table(Lane& lane);
+  void on_unapplied(Lane& lane, queue::Result& result);
+  void trim(Lane& lane);
   void on_extents(Lane& lane, queue::Result& result);
   void on_chunk_to_split(Lane& lane, queue::Result& result);
   void prepare_ids(Lane& lane);

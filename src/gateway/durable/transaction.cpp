@@ -7,6 +7,7 @@
 #include "overlay/durable/consumer_filter.hpp"
 #include "overlay/durable/epochs.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/removal_header.hpp"
 #include "overlay/wire/state_codec.hpp"
 
 namespace canopy::durable {
@@ -63,6 +64,14 @@ durable::Chunk part_of(const durable::Chunk& chunk, const Buffer& batch, std::ui
   return part;
 }
 
+// The name that an append's condition is about. It is empty for the group's own.
+std::string name_in_condition(const Call& call) {
+  std::string_view name = call.condition().name();
+  if (std::string_view own = call.chunks(0).names(); name.empty() && !own.empty())
+    name = wire::take_name(own);
+  return std::string(name == call.name() ? std::string_view() : name);
+}
+
 void note_ids(durable::IdRecord& record, const durable::Chunk& chunk, std::uint32_t first,
               std::uint32_t count, std::uint64_t position) {
   const wire::LogLabels labels =
@@ -93,6 +102,8 @@ queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
     if (call.chunks().empty()) continue;
     for (const std::uint32_t table : {0U, 1U})
       read.keys.push_back(receipt_key(table, call.chunks(0)));
+    if (call.condition().has_last_position_of_name())
+      read.keys.push_back(value_key(name_in_condition(call)));
   }
   return read;
 }
@@ -109,9 +120,26 @@ void Transaction::prepare(const Call& call) {
   if (call.kind() == Call::SET_RETENTION) {
     if (call.has_age_ms_max()) head_.set_age_ms_max(call.age_ms_max());
     if (call.has_bytes_max()) head_.set_bytes_max(call.bytes_max());
+    if (call.keep_last()) head_.set_keep_last(true);
   } else if (call.kind() == Call::PURGE && may_purge(call)) {
     purge_position_ = std::max(purge_position_, call.position());
     purge_time_ = std::max(purge_time_, call.time());
+  }
+}
+
+queue::ReadRecords Transaction::unapplied_chunks() const {
+  return read_table(chunk_key(head_.values_to() + 1), SIZE_MAX);
+}
+
+void Transaction::fill_table(const std::vector<queue::Record>& chunks) {
+  head_.set_values_to(std::max(head_.values_to(), head_.first() - 1));
+  has_damaged_chunk_ = chunks.empty() && lacks_values();
+  durable::Chunk chunk;
+  for (const queue::Record& stored : chunks) {
+    has_damaged_chunk_ = !durable::parse(stored.value, chunk) || !durable::is_valid(chunk);
+    if (has_damaged_chunk_) return;
+    table_.add(chunk);
+    head_.set_values_to(last_of(stored.key));
   }
 }
 
@@ -136,7 +164,7 @@ bool Transaction::is_too_large() const {
 }
 
 bool Transaction::exceeds_retention() const {
-  return head_.first() <= head_.last() && head_.epoch() != 0 &&
+  return head_.first() <= head_.last() && head_.epoch() != 0 && may_trim() &&
          (is_too_old() || is_too_large() || head_.first() < purge_position_);
 }
 
@@ -149,6 +177,7 @@ void Transaction::trim(const std::vector<queue::Record>& extents) {
     durable::Extent extent;
     if (!durable::parse(record.value, extent)) return;
     head_.set_first_time(extent.time());
+    if (!may_trim()) return;
     only_newest_ = extent.last() == head_.last();
     if (!is_too_old() && !is_too_large() && extent.last() >= purge_position_) {
       if (extent.first() < purge_position_) to_split_ = extent;
@@ -223,12 +252,14 @@ errc Transaction::execute(Call& call, Answer& answer) {
       if (!may_purge(call)) return errc::bad_position;
       [[fallthrough]];
     case Call::SET_RETENTION:
+      if (has_damaged_chunk_) return errc::protocol;
       answer.set_time(now_);
-      answer.set_more(unfinished_);
+      answer.set_more(unfinished_ || lacks_values());
       return {};
     case Call::GET_RETENTION:
       answer.mutable_head()->set_age_ms_max(head_.age_ms_max());
       answer.mutable_head()->set_bytes_max(head_.bytes_max());
+      answer.mutable_head()->set_keep_last(head_.keep_last());
       return {};
     case Call::GET_DEFINITION:
       if (call.first_store() != 0) {
@@ -252,6 +283,7 @@ void Transaction::create(const Call& call) {
   deleted_ = false;
   ids_ = nullptr;  // they are those of the previous log
   names_ = nullptr;
+  table_ = {};
   head_.Clear();
   head_.set_epoch(std::max(now_ / 1000, durable::epoch_min) + call.life());
   head_.set_life(call.life());
@@ -259,6 +291,7 @@ void Transaction::create(const Call& call) {
   head_.set_identity(writer_);
   head_.set_age_ms_max(call.age_ms_max());
   head_.set_bytes_max(call.bytes_max());
+  head_.set_keep_last(call.keep_last());
   head_.set_receipt_table_time(now_);
   durable::begin_epoch(head_, writer_, now_);
   put(definition_key, call.definition());
@@ -310,14 +343,9 @@ errc Transaction::check_condition(const Call& call, Answer& answer) const {
   // A repeat is acknowledged, although the first message has made its condition false.
   if (ids_ != nullptr && ids_->position_of(wire::id_at(call.chunks(0).ids(), 0)) != 0) return {};
   if (condition.has_last_position_of_name()) {
-    if (names_ == nullptr) return errc::no_storage;  // the caller retries while the index grows
-    const std::string name = condition.name() == call.name() ? std::string() : condition.name();
-    const auto added = added_names_.find(name);
-    const auto last = added == added_names_.end() ? names_->find(name, head_) : added->second;
-    if (!last) {
-      refuse(ErrorCause::unchecked_condition, 0);
-      return errc::limit;
-    }
+    const auto last = last_position_of(name_in_condition(call));
+    if (!last && last.error() == errc::limit) refuse(ErrorCause::unchecked_condition, 0);
+    if (!last) return last.error();
     if (*last != condition.last_position_of_name())
       return refuse(ErrorCause::wrong_last_position, *last);
   }
@@ -327,6 +355,24 @@ errc Transaction::check_condition(const Call& call, Answer& answer) const {
       (head_.last_id_position() != head_.last() || head_.last_id() != condition.last_id()))
     return refuse(ErrorCause::wrong_last_id, 0);
   return {};
+}
+
+// Returns 0 if the name has no message. The error no_storage makes the caller retry while the table
+// or the index grows.
+boost::system::result<std::uint64_t, errc> Transaction::last_position_of(
+    const std::string& name) const {
+  if (has_whole_table(head_)) {
+    durable::Chunk stored;
+    get(value_key(name), stored);
+    const durable::Chunk* added = table_.find(name);
+    const durable::Chunk& last = added != nullptr ? *added : stored;
+    return wire::is_removal(last.batch()) ? std::uint64_t{0} : last.position();
+  }
+  if (names_ == nullptr) return errc::no_storage;
+  const auto added = added_names_.find(name);
+  const auto last = added == added_names_.end() ? names_->find(name, head_) : added->second;
+  if (!last) return errc::limit;
+  return *last;
 }
 
 void Transaction::add_new_messages(Call& call, Answer& answer) {
@@ -439,6 +485,10 @@ void Transaction::add_chunk(durable::Chunk& chunk) {
     for (std::uint64_t position = extent.first(); !names.empty(); ++position)
       added_names_[std::string(wire::take_name(names))] = position;
   }
+  if (has_whole_table(head_)) {
+    table_.add(chunk);
+    head_.set_values_to(extent.last());
+  }
   chunk.clear_ids();
   chunk.clear_first_number();
   changes_.push_back({chunk_key(extent.last()), chunk.SerializeAsString()});
@@ -465,7 +515,9 @@ errc Transaction::open(const Call& call, Answer& answer) {
     answer.set_position(consumer.position() + 1);
     return check_filter(call.consumer(), call, answer);
   }
-  if (call.start() == Call::LAST && call.condition().has_last_position_of_name()) {
+  // With a table, the caller goes on with READ_VALUES instead.
+  if (call.start() == Call::LAST && call.condition().has_last_position_of_name() &&
+      !head_.keep_last()) {
     if (names_ == nullptr) return errc::no_storage;  // the caller retries while the index grows
     const std::uint64_t last = names_->find(call.condition().name(), head_).value_or(0);
     answer.set_position(last != 0 ? last : head_.last() + 1);
@@ -512,6 +564,7 @@ errc Transaction::commit(const std::string& name, std::uint64_t position) {
 std::vector<queue::RecordChange> Transaction::take_changes() {
   if (const std::string head = head_.SerializeAsString(); head != records_[head_key])
     put(head_key, head);
+  table_.move_to(changes_);
   return std::exchange(changes_, {});
 }
 

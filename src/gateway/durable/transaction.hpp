@@ -8,6 +8,7 @@
 #include "gateway/durable/layout.hpp"
 #include "gateway/durable/originals.hpp"
 #include "gateway/durable/publish_ids.hpp"
+#include "gateway/durable/value_table.hpp"
 #include "storage/queue/format/clock_record.hpp"
 
 namespace canopy::durable {
@@ -36,12 +37,20 @@ class Transaction {
   std::optional<queue::ReadRecords> chunk_to_split() const;
   void split(const std::vector<queue::Record>& chunks);
 
+  // A log that has just been given keep_last fills its table over several transactions. Until then
+  // it trims only what the table has. Read unapplied_chunks(), and pass them to fill_table().
+  bool lacks_values() const { return head_.keep_last() && !has_whole_table(head_); }
+  bool can_fill_table() const { return lacks_values() && !has_damaged_chunk_; }
+  queue::ReadRecords unapplied_chunks() const;
+  void fill_table(const std::vector<queue::Record>& chunks);
+
   const durable::Head& head() const { return head_; }
   // Needed for appends with publish ids. The index must agree with head().
   void use_ids(PublishIds& ids) { ids_ = &ids; }
   // Such appends also need the messages that they repeat.
   Originals& originals() { return originals_; }
-  // Needed for conditions about a name. The index must have reached the end of head().
+  // Needed for conditions about a name, unless the log has its table. The index must have reached
+  // the end of head().
   void use_names(const LastPositions& names) { names_ = &names; }
   // Forgets the publish ids of a log that has had none for long. Call it before apply().
   // If they have expired, that needs use_ids().
@@ -59,6 +68,8 @@ class Transaction {
 
  private:
   bool may_purge(const durable::Call& call) const;
+  bool may_trim() const { return !head_.keep_last() || head_.first() <= head_.values_to(); }
+  boost::system::result<std::uint64_t, errc> last_position_of(const std::string& name) const;
   std::uint64_t age_of(std::uint64_t time) const;
   bool is_too_old() const;
   bool is_too_large() const;
@@ -88,11 +99,13 @@ class Transaction {
   Originals originals_;
   const LastPositions* names_ = nullptr;
   std::map<std::string, std::uint64_t> added_names_;  // what this transaction adds to `names_`
-  std::uint64_t purge_position_ = 0;                  // messages before it are removed
-  std::uint64_t purge_time_ = 0;                      // and so are those stored before this
+  TableChanges table_;
+  std::uint64_t purge_position_ = 0;  // messages before it are removed
+  std::uint64_t purge_time_ = 0;      // and so are those stored before this
   std::optional<durable::Extent> to_split_;
-  bool only_newest_ = false;  // trim() has found that one chunk is left
-  bool unfinished_ = false;   // trim() has run out of extents
+  bool only_newest_ = false;        // trim() has found that one chunk is left
+  bool unfinished_ = false;         // trim() has run out of extents
+  bool has_damaged_chunk_ = false;  // or lacks one; fill_table() has found that
   bool deleted_ = false;
   bool redefined_ = false;
 };

@@ -65,6 +65,7 @@ node::Run run_in(const control::AnswerEnvelope& answer, const GroupName& group) 
     run.epoch = first.epoch();
     run.position = first.position();
     run.stored_at_ms = first.stored_at_ms();
+    run.last = first.last();
   };
   const control::MessageBatch& batch = header.message_batch();
   header.has_message() ? describe(header.message()) : describe(batch);
@@ -80,7 +81,6 @@ node::Run run_in(const control::AnswerEnvelope& answer, const GroupName& group) 
   run.payload = node::payload_of(content, answer.body);
   run.headers = std::move(content.headers);
   run.anycast = header.message().anycast();
-  run.last = header.message().last();
   return {std::move(run), 1};
 }
 

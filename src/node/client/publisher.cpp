@@ -197,8 +197,10 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
     request.body = batch.body.slice(batch.body.size() - size, size);
     out.set_key(std::string(key_in(request.content().headers)));
   }
-  out.set_ack(static_cast<std::uint32_t>(options.require_storage ? std::max(options.ack, Ack::root)
-                                                                 : options.ack));
+  const bool needs_ack = options.require_storage || options.if_position;
+  out.set_ack(
+      static_cast<std::uint32_t>(needs_ack ? std::max(options.ack, Ack::root) : options.ack));
+  if (options.if_position) out.set_if_position(*options.if_position);
   out.set_members_time_ms(control::to_ms(options.members_time));
   if (open.deadline != never && out.members_time_ms() != 0)
     out.set_members_time_ms(std::max(

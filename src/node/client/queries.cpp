@@ -66,10 +66,11 @@ json::object grants_of(const AccessList& list) {
 }
 
 json::object limits_of(const RetentionChange& change) {
-  const auto& [age, bytes] = change;
+  const auto& [age, bytes, keep_last] = change;
   json::object limits;
   if (age) limits["max_age"] = age->count() == 0 ? "0" : fmt::format("{}ms", age->count());
   if (bytes) limits["max_size"] = std::to_string(*bytes);
+  if (keep_last) limits["keep_last"] = true;
   return limits;
 }
 
@@ -87,8 +88,8 @@ Query create_query(const GroupName& group, const CreateOptions& options) {
     settings["flow"] = options.flow == FlowPolicy::drop ? "drop" : "auto";
   settings["subjects"] = json::array(options.subjects.begin(), options.subjects.end());
   if (options.mode == GroupMode::durable) {
-    const auto& [age, bytes] = options.retention;
-    RetentionChange given;
+    const auto& [age, bytes, keep_last] = options.retention;
+    RetentionChange given{.keep_last = keep_last};
     if (sends("max-age", age == usual.retention.age)) given.age = age;
     if (sends("max-size", bytes == usual.retention.bytes)) given.bytes = bytes;
     const json::object limits = limits_of(given);

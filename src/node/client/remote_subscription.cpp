@@ -161,6 +161,10 @@ void RemoteSubscription::on_interrupted() {
   if (replies_) replies_->end_all();
   work_.disconnected();
   restore_jobs();
+  if (sync_state_ && sync_state_ != SyncState::daemon_unreachable) {
+    sync_state_ = SyncState::daemon_unreachable;
+    queue_->push(Sync{*sync_state_});
+  }
   if (ending_) end(*ending_);
 }
 
@@ -233,6 +237,9 @@ void RemoteSubscription::on_notice(const control::Answer& answer) {
     queue_->push(value_of(answer.presence()));
   } else if (answer.has_no_last()) {
     queue_->push(NoLast{});
+  } else if (answer.has_sync()) {
+    sync_state_ = static_cast<SyncState>(answer.sync());
+    queue_->push(Sync{*sync_state_}, position);
   } else if (answer.has_request_ended()) {
     const control::RequestEnded& ended = answer.request_ended();
     replies_->end(from_proto(ended.id()), error_of(ended.error(), 0, ended.text()));

@@ -106,7 +106,8 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   std::shared_ptr<FeedQueue> queue_;
   ResumingJoin request_;
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
-  std::uint64_t log_end_ = 0;  // when it first joined, for `until_end`; 0 if unknown
+  std::uint64_t log_end_ = 0;            // when it first joined, for `until_end`; 0 if unknown
+  std::optional<SyncState> sync_state_;  // the latest; only the reader of a table has one
   WorkAccount work_;
   std::set<std::uint64_t> unfinished_;  // as of the latest report
   Jobs set_aside_;                      // until the outcome of a hand-back is known

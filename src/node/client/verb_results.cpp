@@ -185,7 +185,8 @@ GroupHistory history_in(const Json& result) {
 }
 
 Retention retention_in(const Json& result) {
-  return {time_at(result, "max_age_ms"), number_at(result, "max_size")};
+  return {time_at(result, "max_age_ms"), number_at(result, "max_size"),
+          flag_at(result, "keep_last")};
 }
 
 MemberCount member_count_in(const Json& result) {

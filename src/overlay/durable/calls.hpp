@@ -15,10 +15,14 @@ inline bool is_append(const Call& call) {
   return call.kind() == Call::APPEND || call.kind() == Call::APPEND_IF;
 }
 
+inline bool is_read(const Call& call) {
+  return call.kind() == Call::READ || call.kind() == Call::READ_VALUES;
+}
+
 // A transfer has its own lane on the link, so that its window delays neither other calls nor the
 // group's multicasts.
 inline Id link_lane_of(const Call& call) {
-  return is_append(call) || call.kind() == Call::READ ? Id{} - group_of(call) : Id{};
+  return is_append(call) || is_read(call) ? Id{} - group_of(call) : Id{};
 }
 
 // For `detail`, see explained() in base/error_cause.hpp.

@@ -139,6 +139,7 @@ void Inventory::add_log(Scan& scan, const std::string& pool, const StoredLog& st
   head.set_life(stored.head.life());
   head.set_age_ms_max(stored.head.age_ms_max());
   head.set_bytes_max(stored.head.bytes_max());
+  head.set_keep_last(stored.head.keep_last());
   const wire::Grant& readers = scribe::grant_of(group.access, wire::Right::join);
   if (!readers.everybody) log.set_join_mark(group.access->mark);
   const bool may_read = readers.everybody || scan.is_operator ||

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <canopy/pattern.hpp>
+
 #include "base/boot_mark.hpp"
 #include "base/text.hpp"
 #include "overlay/durable/call_rights.hpp"
@@ -23,13 +25,16 @@ errc check_call(const Call& call) {
   const bool is_offered =
       (call.kind() >= Call::PROBE && call.kind() <= Call::DESCRIBE) ||
       (call.kind() >= Call::GET_RETENTION && call.kind() <= Call::RELEASE_LEASE) ||
-      is_management(call) || is_append(call);
+      is_management(call) || is_append(call) || is_read(call);
   if (!is_offered) return errc::version;
   const bool has_consumer =
       call.kind() == Call::COMMIT || call.kind() == Call::FORGET || !call.consumer().empty();
   if (!scribe::valid_name(name_of(call)) || (has_consumer && !is_valid_name(call.consumer())))
     return errc::bad_name;
   if (!call.filter().empty() && !is_valid_name(call.filter())) return errc::bad_name;
+  if (call.kind() == Call::READ_VALUES && !call.filter().empty() &&
+      !pattern_error(call.filter()).empty())
+    return errc::bad_name;
   if (call.chunks().empty() == is_append(call)) return errc::protocol;
   if (call.kind() == Call::APPEND_IF && (call.chunks_size() != 1 || call.chunks(0).count() != 1))
     return errc::protocol;
@@ -112,8 +117,9 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
 
   // Only the frequent calls rely on the cache, and none is refused because of it.
   const Id group = group_of(request->call);
-  const bool frequent = is_append(request->call) || kind == Call::READ || kind == Call::COMMIT ||
-                        kind == Call::RENEW_LEASE || kind == Call::RELEASE_LEASE;
+  const bool frequent = is_append(request->call) || is_read(request->call) ||
+                        kind == Call::COMMIT || kind == Call::RENEW_LEASE ||
+                        kind == Call::RELEASE_LEASE;
   const wire::GroupState* cached = frequent ? definitions_.recent(group) : nullptr;
   if (cached && is_allowed(*request, *cached)) return execute(*request, *cached);
   const bool is_overlapped_append = kind == Call::APPEND && request->call.after() != 0;

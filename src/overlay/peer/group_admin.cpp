@@ -92,6 +92,8 @@ const char* differing_setting(const CreateOptions& options, const wire::GroupSta
   if (limits && limits->bytes != wanted.bytes &&
       is_demanded(options, "max-size", wanted.bytes == usual.retention.bytes))
     return "another maximum size: change that with `canopy retention`";
+  if (limits && wanted.keep_last && !limits->keep_last)
+    return "no table of last messages: add that with `canopy retention --keep-last`";
   return nullptr;
 }
 
@@ -193,6 +195,7 @@ void GroupAdmin::compare_settings(const wire::GroupName& name, const CreateOptio
         if (options.mode != GroupMode::durable) return compare(created);
         const auto with_limits = [=](const durable::Answer& answer) {
           const bool needs_limits =
+              options.retention.keep_last ||
               is_demanded(options, "max-age", options.retention.age == Retention().age) ||
               is_demanded(options, "max-size", options.retention.bytes == Retention().bytes);
           if (answer.error() == 0)
@@ -332,6 +335,7 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
   durable::Call call = durable::make_call(durable::Call::CREATE, name);
   call.set_age_ms_max(static_cast<std::uint64_t>(options.retention.age.count()));
   call.set_bytes_max(options.retention.bytes);
+  call.set_keep_last(options.retention.keep_last);
   logs_.create(std::move(call), define, done);
 }
 

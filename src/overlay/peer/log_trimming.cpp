@@ -45,7 +45,7 @@ boost::system::error_code set_purge_end(Call& call, const std::optional<ReplaySt
 }  // namespace
 
 Retention retention_of(const Head& head) {
-  return {std::chrono::milliseconds(head.age_ms_max()), head.bytes_max()};
+  return {std::chrono::milliseconds(head.age_ms_max()), head.bytes_max(), head.keep_last()};
 }
 
 void set_retention(LogCaller& caller, Call call, const RetentionChange& change,
@@ -53,6 +53,7 @@ void set_retention(LogCaller& caller, Call call, const RetentionChange& change,
   call.set_kind(Call::SET_RETENTION);
   if (change.age) call.set_age_ms_max(static_cast<std::uint64_t>(change.age->count()));
   if (change.bytes) call.set_bytes_max(*change.bytes);
+  call.set_keep_last(change.keep_last);
   repeat_while_more(caller, std::move(call), [done = std::move(done)](Answer&& answer) {
     done(error_code_of(answer), retention_of(answer.head()));
   });

@@ -15,6 +15,7 @@
 #include "overlay/peer/subscriptions/open_request.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/wire/content.hpp"
+#include "overlay/wire/durable_messages.hpp"
 
 namespace canopy::node {
 
@@ -39,6 +40,14 @@ Duration bounded(std::chrono::milliseconds time) {
 // The daemons recover from the failures of their own publishes.
 bool is_application_group(const wire::GroupName& name) {
   return !scribe::is_housekeeping(name) && name.name != placement_group_name;
+}
+
+wire::LabelsRef with_condition(const wire::LabelsRef& labels, std::uint64_t last_position_of_name) {
+  durable::Condition condition;
+  condition.set_last_position_of_name(last_position_of_name);
+  const auto all = std::make_shared<wire::LogLabels>(labels ? *labels : wire::LogLabels());
+  all->condition = condition.SerializeAsString();
+  return all;
 }
 
 }  // namespace
@@ -117,15 +126,21 @@ void Messaging::send(const wire::GroupName& name, wire::Batch batch, std::uint32
     break_chain(options.chain);
     return done->report({offset, batch.count, errc::shutting_down});
   }
+  if (options.if_position && batch.count != 1)
+    return done->report({offset, batch.count,
+                         explained(errc::bad_name, ErrorCause::option_conflict,
+                                   "`if_position` is for a single message")});
+  if (options.if_position) labels = with_condition(labels, *options.if_position);
   const std::optional<Duration> timeout = explicit_timeout(options);
   auto outage = timeout ? scribe::OutagePolicy::wait : scribe::OutagePolicy::extend_timeout;
   if (!is_application_group(name)) outage = scribe::OutagePolicy::fail;
   // Scribe calls `on_wait` only while it still has `finish`.
   const auto on_wait = [observer = done.get()] { observer->report({}); };
-  const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
+  const bool required = options.require_storage || options.if_position;
+  const Ack ack = required ? std::max(options.ack, Ack::root) : options.ack;
   const bool is_counted = outage != scribe::OutagePolicy::fail && gate_.enter(batch.count);
   auto finish = [this, done, offset, ack, outage, is_counted, chain = options.chain,
-                 required = options.require_storage](const scribe::PublishOutcome& outcome) {
+                 required](const scribe::PublishOutcome& outcome) {
     if (is_counted) gate_.leave(outcome.count);
     boost::system::error_code error = outcome.error;
     if (required && !error && !outcome.persisted) {

@@ -20,6 +20,8 @@ from .job import Job
 from .message import Message, Receipt, Reply
 from .node import Node
 from .subscription import Subscription
+from .watch import Watch
 
 __all__ = ["AsyncBatch", "AsyncNode", "Batch", "Closed", "Code", "Error", "InvalidArgument", "Job",
-           "Lost", "Message", "Node", "Receipt", "Reply", "Subscription", "Timeout", "__version__"]
+           "Lost", "Message", "Node", "Receipt", "Reply", "Subscription", "Timeout", "Watch",
+           "__version__"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +21,7 @@ from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, Cr
                       ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
                       SubscribeOptions)
 from .subscription import Leaving, Subscription, subscriptions_of
+from .watch import OnChange, Watch
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -127,6 +129,20 @@ class AsyncNode:
         subscription = Subscription(self.node._handle, group, options, on_loss, timeout)
         await subscription._join.run_async()
         return subscription
+
+    async def watch(self, group: str, filter: str = ">", *, on_change: OnChange = None,
+                    timeout: float | None = 30, **options: Unpack[GroupOptions]) -> Watch:
+        """See `Node.watch`. `on_change` is a plain function, and runs in the event loop."""
+        in_loop = on_change and functools.partial(asyncio.get_running_loop().call_soon_threadsafe,
+                                                  on_change)
+        watch = Watch(self.node._handle, group, {**options, "filter": filter}, in_loop, timeout)
+        await watch._changes._join.run_async()
+        try:
+            await asyncio.to_thread(watch._load, timeout)
+        except asyncio.CancelledError:
+            watch.close()
+            raise
+        return watch
 
     async def request(self, group: str, data: Data = b"", headers: Headers | None = None, *,
                       timeout: float = 10, **options: Unpack[RequestOptions]) -> Reply:

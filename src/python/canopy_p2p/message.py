@@ -12,8 +12,9 @@ from ._call import Call
 from ._library import Data, Handle, Headers, c_data, c_options, log, milliseconds, quick
 from .errors import Code, Error, InvalidArgument
 
-MESSAGE, LOST, NO_LAST, PRESENCE, END, REPLY = range(1, 7)
-REQUEST, LAST = 1, 2
+MESSAGE, LOST, NO_LAST, PRESENCE, END, REPLY, SYNC = range(1, 8)
+REQUEST, LAST, REMOVAL = 1, 2, 8
+CAUGHT_UP, RESET = 1, 2
 # kind, flags, group, data, size, headers, header_count, epoch, position, count, code, text
 _EVENT = "iIPPNPNQQQqP"
 _HEADER = struct.Struct("PNPN")
@@ -98,6 +99,11 @@ class Message:
     def is_last(self) -> bool:
         """Whether it was published before the subscription began, and came by `last=True`."""
         return bool(self._flags & LAST)
+
+    @property
+    def is_removal(self) -> bool:
+        """Whether it was published with `remove=True`."""
+        return bool(self._flags & REMOVAL)
 
     @property
     def is_request(self) -> bool:

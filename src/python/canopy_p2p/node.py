@@ -28,6 +28,7 @@ from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, Cr
                       ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
                       SubscribeOptions)
 from .subscription import Leaving, Subscription, subscriptions_of
+from .watch import OnChange, Watch
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -147,7 +148,8 @@ class Node:
         """Queues a message, and waits only while too many are unacknowledged.
 
         `flush` and `close` report failures. A group that does not exist is one, unless
-        `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage` and `token`.
+        `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage`, `remove`,
+        `if_position` and `token`.
         """
         publish(self._handle, group, data, headers, timeout, options)
 
@@ -187,6 +189,18 @@ class Node:
         subscription = Subscription(self._handle, group, options, on_loss, timeout)
         subscription._join.run()
         return subscription
+
+    def watch(self, group: str, filter: str = ">", *, on_change: OnChange = None,
+              timeout: float | None = 30, **options: Unpack[GroupOptions]) -> Watch:
+        """Returns the last payload of each name in a group with `keep_last`, once it has them all.
+
+        The mapping then stays current. Its thread calls `on_change(name, data)` for each change,
+        and `data` is None if the name has been removed.
+        """
+        watch = Watch(self._handle, group, {**options, "filter": filter}, on_change, timeout)
+        watch._changes._join.run()
+        watch._load(timeout)
+        return watch
 
     def request(self, group: str, data: Data = b"", headers: Headers | None = None, *,
                 timeout: float = 10, **options: Unpack[RequestOptions]) -> Reply:

@@ -27,6 +27,7 @@ class CreateOptions(GroupOptions, total=False):
     flow: Text
     max_age: Duration
     max_size: Number
+    keep_last: Flag
     subjects: Texts
     allow_publish: Texts
     allow_join: Texts
@@ -39,6 +40,8 @@ class PublishOptions(GroupOptions, total=False):
     id: Number
     ack: Text
     require_storage: Flag
+    remove: Flag
+    if_position: Number
     allow_empty: Flag
 
 

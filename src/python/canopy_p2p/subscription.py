@@ -23,7 +23,7 @@ from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, 
 
 BATCH_EVENTS = 512
 # It starts at the address 1. Slicing it is several times as fast as ctypes.string_at().
-_MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
+MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
 
 _subscriptions: weakref.WeakValueDictionary[int, Subscription] = weakref.WeakValueDictionary()
 
@@ -271,7 +271,7 @@ class Subscription:
                       count, code, text) in events_in(batch):
             if kind == MESSAGE:
                 name = groups.get(group) or groups.setdefault(group, text_at(group))
-                message = Message(name, _MEMORY[data - 1:data - 1 + size], epoch, position, flags)
+                message = Message(name, MEMORY[data - 1:data - 1 + size], epoch, position, flags)
                 if count:
                     message._job = count
                     self._has_had_job = True

@@ -8,8 +8,6 @@ namespace canopy::sim {
 
 namespace {
 
-using StoredLogs = std::map<std::string, MemoryLogs::Records>;
-
 queue::Records read_records(const MemoryLogs::Records& log, const queue::ReadRecords& read) {
   queue::Records found{{}, {}, 1};
   for (const std::string& key : read.keys)
@@ -28,7 +26,8 @@ queue::Records read_records(const MemoryLogs::Records& log, const queue::ReadRec
   return found;
 }
 
-queue::Outcome apply_to_logs(StoredLogs& logs, const queue::Action& action) {
+queue::Outcome apply_to_logs(MemoryLogs& disk, const queue::Action& action) {
+  MemoryLogs::Logs& logs = disk.stored();
   queue::Error missing{queue::ErrorCode::queue_does_not_exist, "The log does not exist."};
   if (const auto* read = get_if<queue::ReadRecords>(&action)) {
     if (!logs.contains(read->queue.name)) return missing;
@@ -41,6 +40,7 @@ queue::Outcome apply_to_logs(StoredLogs& logs, const queue::Action& action) {
       log.erase(log.lower_bound(change.key),
                 log.lower_bound(change.end.empty() ? change.key + '\0' : change.end));
       if (change.value) log[change.key] = *change.value;
+      if (change.value && disk.on_write) disk.on_write(change.key, *change.value);
     }
   } else if (const auto* create = get_if<queue::CreateQueue>(&action)) {
     logs.try_emplace(create->queue.name);
@@ -57,7 +57,7 @@ durable::Storage MemoryLogs::open(const Gateway& gateway) {
   durable::Partition partition;
   partition.call = [this, gateway](const queue::Action& action, const durable::OnOutcome& done) {
     gateway.later(
-        [done, outcome = apply_to_logs(logs_, action)]() mutable { done(std::move(outcome)); });
+        [done, outcome = apply_to_logs(*this, action)]() mutable { done(std::move(outcome)); });
   };
   partition.has_room = [] { return true; };
   partition.is_full = [] { return false; };

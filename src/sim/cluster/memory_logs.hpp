@@ -14,6 +14,8 @@ class MemoryLogs {
  public:
   using Records = std::map<std::string, std::string>;
 
+  using Logs = std::map<std::string, Records>;
+
   struct Gateway {
     // Runs the task after an access to the disk, unless the process has ended by then.
     std::function<void(std::function<void()>)> later;
@@ -23,9 +25,13 @@ class MemoryLogs {
   // The storage of a new process. This object must outlive it.
   durable::Storage open(const Gateway& gateway);
   std::vector<wire::GroupState> definitions() const;
+  // For backups and restores. Change it only while no process has it open.
+  Logs& stored() { return logs_; }
+  // Is told of each record that is written.
+  std::function<void(const std::string& key, const std::string& value)> on_write;
 
  private:
-  std::map<std::string, Records> logs_;
+  Logs logs_;
   std::uint64_t openings_ = 0;
 };
 

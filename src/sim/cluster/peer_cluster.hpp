@@ -129,6 +129,7 @@ class PeerCluster {
   // Whether `to` is another peer that serves, and the link to it works.
   bool reaches(NodeIndex from, NodeIndex to);
   peer::Peer& peer(NodeIndex node);
+  MemoryLogs& logs(NodeIndex gateway) { return *logs_.at(gateway); }
   bool uses_interest_table(NodeIndex node) const;
   std::uint64_t interest_counter(NodeIndex node, std::string_view name) const;
   static wire::GroupName full_name(const std::string& name) { return {name, "sim"}; }

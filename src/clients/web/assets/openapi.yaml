@@ -27,6 +27,14 @@ paths:
           in: query
           description: Fail unless a durable group has stored the message.
           schema: {type: boolean}
+        - name: remove
+          in: query
+          description: Remove the name from a durable group with `keep_last`.
+          schema: {type: boolean}
+        - name: if_position
+          in: query
+          description: Fail unless the name's last message has this position, or 0 if it has none.
+          schema: {type: integer, format: int64}
         - name: allow_empty
           in: query
           description: Discard the message without an error if the group does not exist.
@@ -141,7 +149,10 @@ paths:
           in: query
           description: The most jobs that wait in the daemon for this client.
           schema: {type: integer, minimum: 1}
-        - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
+        - name: last
+          in: query
+          description: Get the last message first, of each name if the group has `keep_last`.
+          schema: {type: boolean}
         - {name: presence, in: query, description: Get presence events., schema: {type: boolean}}
         - {name: anycast, in: query, description: Take `to=one` messages., schema: {type: boolean}}
         - {name: name, in: query, description: Identifies a slow client., schema: {type: string}}
@@ -161,6 +172,11 @@ paths:
         - {name: mode, in: query, schema: {type: string, enum: [best-effort, ordered, durable]}}
         - {name: max_age, in: query, description: Durable only., schema: {type: string}}
         - {name: max_size, in: query, description: Durable only., schema: {type: string}}
+        - &keepLast
+          name: keep_last
+          in: query
+          description: Keep the last message of each name, whatever the limits.
+          schema: {type: boolean}
         - name: subjects
           in: query
           description: Patterns to store, separated by commas. JSON may also have them as an array.
@@ -189,6 +205,7 @@ paths:
                   existed: {type: boolean}
                   max_age_ms: {type: integer, description: In force in a durable group.}
                   max_size: {type: integer, description: Like max_age_ms.}
+                  keep_last: {type: boolean, description: Like max_age_ms.}
                   warning: {type: string, description: What looks mistyped.}
         default: *error
   /v1/groups/{name}/access:
@@ -284,6 +301,7 @@ paths:
                   bytes: {type: integer}
                   max_age_ms: {type: integer}
                   max_size: {type: integer}
+                  keep_last: {type: boolean}
                   consumers: {type: object, additionalProperties: {type: integer}}
                   filters:
                     type: object
@@ -306,6 +324,7 @@ paths:
         - *groupToken
         - {name: max_age, in: query, description: Such as 7d or 0., schema: {type: string}}
         - {name: max_size, in: query, description: Such as 2GiB or 0., schema: {type: string}}
+        - *keepLast
       responses:
         "200":
           description: The limits now in force.
@@ -313,7 +332,10 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {max_age_ms: {type: integer}, max_size: {type: integer}}
+                properties:
+                  max_age_ms: {type: integer}
+                  max_size: {type: integer}
+                  keep_last: {type: boolean}
         default: *error
   /v1/groups/{name}/purge:
     post:
@@ -907,12 +929,14 @@ components:
           properties:
             event:
               type: string
-              enum: [message, lost, gap, presence, no_last, subscribed, skipped, ended]
+              enum: [message, lost, gap, presence, no_last, subscribed, skipped, ended, caught_up,
+                     reset, behind, log_unreachable]
             group: {type: string}
             id: {type: string}
             epoch: *long
             position: *long
             stored_at_ms: {type: integer, format: int64, description: Unix time; set in a replay.}
+            removed: {type: boolean, description: The message removes its name.}
             count: {type: integer, description: Messages lost; 0 if the number is unknown.}
             cause: {type: string}
             complete: {type: boolean, description: "In `ended`: `until` or `until_end` is reached."}
@@ -1099,6 +1123,7 @@ components:
               gateway: {type: string, description: The peer that serves the log.}
               max_age_ms: {type: integer}
               max_size: {type: integer}
+              keep_last: {type: boolean}
               restricted: {type: boolean, description: The caller may not see the fields below.}
               bytes: {type: integer}
               first: {type: integer}

@@ -65,6 +65,7 @@ void append_message_fields(std::string& out, const Message& message, std::string
   if (message.stored_at_ms != 0) out += fmt::format(R"(,"stored_at_ms":{})", message.stored_at_ms);
   if (message.anycast) out += R"(,"anycast":true)";
   if (message.last) out += R"(,"last":true)";
+  if (message.is_removal()) out += R"(,"removed":true)";
   if (message.request)
     out += fmt::format(R"(,"reply_within_ms":{})", message.request->within.count());
   if (!message.headers.empty())
@@ -98,6 +99,7 @@ json::object notice_json(const Event& event, const StreamPosition& position) {
             {"left", member_names(presence->left)}};
   if (const auto* request = std::get_if<RequestEnded>(&event))
     return {{"event", "request_ended"}, {"id", format_id(request->id)}};
+  if (const auto* sync = std::get_if<Sync>(&event)) return {{"event", to_string(sync->state)}};
   const auto* detached = std::get_if<Detached>(&event);
   if (detached && !detached->reason)
     return {{"event", "ended"}, {"complete", true}, {"after", format_position(position)}};

@@ -95,6 +95,8 @@ Result replies_result(error_code error, const RequestResult& outcome) {
 }  // namespace
 
 void publish(WebContext& context, Session& session, PublishCommand command, ResultHandler done) {
+  if (command.options.if_position && command.batch)
+    return done(InvalidRequest("'if_position' is for a single message").result());
   if (!command.options.id.empty()) {
     if (command.batch)
       return done(InvalidRequest("give each message of a batch its own 'id'").result());

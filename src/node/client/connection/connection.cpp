@@ -32,7 +32,7 @@ std::string connect_problem(const std::string& path, const boost::system::error_
 bool is_event(const control::AnswerEnvelope& answer) {
   return answer.header.has_joined() || answer.header.has_message() ||
          answer.header.has_message_batch() || answer.header.has_gap() || answer.header.has_lost() ||
-         answer.header.has_presence() || answer.header.has_no_last() ||
+         answer.header.has_presence() || answer.header.has_no_last() || answer.header.has_sync() ||
          answer.header.has_request_ended() ||
          answer.header.what_case() == control::Answer::WHAT_NOT_SET;
 }

@@ -49,7 +49,7 @@ bool ResumePoint::note(const control::Answer& answer, WallTime now) {
     arrived_.reset();
   }
   if (answer.has_position()) arrived_ = answer.position();
-  has_last_ |= message_count(answer) != 0 || answer.has_no_last();
+  has_last_ |= message_count(answer) != 0 || answer.has_no_last() || answer.has_sync();
   return may_have_missed;
 }
 

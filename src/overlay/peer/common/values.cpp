@@ -44,6 +44,17 @@ const char* to_string(GroupMode mode) noexcept {
   return mode == GroupMode::ordered ? "ordered" : "best-effort";
 }
 
+const char* to_string(SyncState state) noexcept {
+  switch (state) {
+    case SyncState::caught_up: return "caught_up";
+    case SyncState::reset: return "reset";
+    case SyncState::behind: return "behind";
+    case SyncState::daemon_unreachable: return "daemon_unreachable";
+    case SyncState::log_unreachable: break;
+  }
+  return "log_unreachable";
+}
+
 const char* to_string(NodeState state) noexcept {
   switch (state) {
     case NodeState::created: return "created";

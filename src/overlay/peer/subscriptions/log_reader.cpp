@@ -27,6 +27,8 @@ constexpr std::size_t early_run_overhead = 1024;
 // A message gets its time before it is written, and the log finds it only afterwards.
 constexpr std::uint64_t log_write_time_ms = 500;
 constexpr std::uint64_t clock_drift_ms = 1000;
+// The reader of a table is told that the log is unreachable after so many ticks without an answer.
+constexpr int unanswered_ticks_max = 3;
 constexpr Duration lease_retry_pause = std::chrono::milliseconds(50);
 
 // Shortens a run of `count` messages to the first `kept`.
@@ -43,6 +45,12 @@ void cut_run(Message& run, std::uint32_t count, std::uint32_t kept) {
   for (std::uint32_t index = 0; index < kept; ++index)
     size += wire::batch_prefix_size + reader.next().size();
   run.payload = Payload(run.payload.owner(), batch.substr(0, size));
+}
+
+boost::system::error_code missing_table() {
+  return with_text(errc::unsupported, ErrorCause::none,
+                   "the group does not keep the last message of each name: add that with `canopy "
+                   "retention GROUP --keep-last`");
 }
 
 boost::system::error_code filter_conflict(const std::string& stored) {
@@ -81,6 +89,7 @@ LogReader::LogReader(durable::Client& client, const interest::CreatedNames& name
 void LogReader::ask(durable::Call call, Step then) {
   if (options_.resume_after) call.set_epoch(options_.resume_after->epoch);
   if (progress_) call.set_epoch(progress_->head().epoch());
+  if (table_ && !unanswered_ticks_) unanswered_ticks_ = 0;
   client_.call(std::move(call), [weak = weak_from_this(), then](durable::Answer&& answer) {
     const auto self = weak.lock();
     if (!self) return;
@@ -88,7 +97,12 @@ void LogReader::ask(durable::Call call, Step then) {
     const errc error = error_of(answer);
     const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
     self->reading_ = false;
-    if (error == errc{}) return (*self.*then)(answer);
+    if (error == errc{}) {
+      const bool was_unreachable = self->unanswered_ticks_ > unanswered_ticks_max;
+      self->unanswered_ticks_.reset();
+      if (was_unreachable) self->table_->replay_to(answer.head().last());
+      return (*self.*then)(answer);
+    }
     if (durable::cause_of(answer) == ErrorCause::consumer_in_use &&
         self->client_.now() < self->awaits_lease_until_) {
       self->later(lease_retry_pause, &LogReader::open);
@@ -107,7 +121,10 @@ void LogReader::ask(durable::Call call, Step then) {
 void LogReader::start(std::shared_ptr<Promise<Subscription>> join) {
   join_ = std::move(join);
   subscription_->set_mode(GroupMode::durable);
-  if (options_.resume_after || options_.from || !options_.consumer.empty()) options_.last = false;
+  wants_table_ = options_.last && !options_.from && options_.consumer.empty();
+  // The reader of a table must get nothing that the log has not stored.
+  if (wants_table_) subscription_->set_takes_work(false);
+  if (options_.resume_after || !wants_table_) options_.last = false;
   const bool replays = !options_.consumer.empty() || options_.until_end;
   if (replays && !options_.from && !options_.last) options_.from = ReplayStart{};
   if (options_.resume_after) options_.from.reset();
@@ -172,6 +189,9 @@ void LogReader::open() {
 
 void LogReader::on_opened(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
+  if (wants_table_ && !head.keep_last() && !options_.filter.empty()) return fail(missing_table());
+  if (wants_table_ && head.keep_last()) table_.emplace();
+  if (wants_table_ && !table_) subscription_->set_takes_work(true);
   const auto after = std::exchange(options_.resume_after, std::nullopt);
   const std::uint64_t next = after ? resume(answer, *after) : answer.position();
   progress_ = std::make_unique<durable::ReadProgress>(head, next);
@@ -182,16 +202,17 @@ void LogReader::on_opened(const durable::Answer& answer) {
   ahead_->resume(answer);
   if (join_) subscription_->set_has_subjects(answer.has_subjects());
   if (answer.new_consumer()) subscription_->set_new_consumer_at(next);
-  if (join_ && options_.until_end) subscription_->set_log_end(head.last());
+  if (join_ && options_.until_end && !table_) subscription_->set_log_end(head.last());
   set_end(head);
   first_at_open_ = head.first();
   if (multicast_while_opening_) progress_->poll();
-  if (options_.last && next == head.last()) marked_last_ = next;
-  if (options_.last && marked_last_ == 0) subscription_->push(NoLast{});
+  if (options_.last && !table_ && next == head.last()) marked_last_ = next;
+  if (options_.last && !table_ && marked_last_ == 0) subscription_->push(NoLast{});
   // A client that is cut off before it has been told of a loss must be told when it resumes.
   const bool rewinds = after && durable::is_of_log(head, after->epoch) && after->sequence >= next;
   const StreamPosition start = durable::position_in(head, std::max(next - 1, marked_last_));
   if (join_) subscription_->set_position(rewinds ? *after : start);
+  if (table_) open_table(head, after);
   access_version_ = client_.host().scribe.access_version(group_);
   if (reader_ != 0) keep_lease();
   if (join_) {
@@ -220,16 +241,18 @@ std::uint64_t LogReader::resume(const durable::Answer& answer, const StreamPosit
     subscription_->push(Lost{0, true, LossCause::not_subscribed});
   else if (kept < after.sequence)
     subscription_->push(Lost{after.sequence - kept, true, LossCause::restored},
-                        durable::position_in(head, kept));
+                        durable::position_in(head, table_ ? 0 : kept));
   return kept + 1;
 }
 
 void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
   if (!multicast.stored && multicast.asking.asker) {  // Requests are not stored.
-    subscription_->offer(std::move(run), multicast.count);
+    const bool may_read_table = progress_ ? table_.has_value() : wants_table_;
+    if (!may_read_table) subscription_->offer(std::move(run), multicast.count);
   } else if (!progress_) {
     multicast_while_opening_ = true;
-  } else if (!multicast.stored) {  // It was published before the group became durable.
+  } else if (!multicast.stored || is_in_scan()) {
+    // A message that is not stored was published before the group became durable.
     progress_->poll();
   } else {
     const StreamPosition first{run.epoch, run.position};
@@ -290,6 +313,7 @@ void LogReader::deliver_early_runs() {
 }
 
 void LogReader::set_end(const durable::Head& head) {
+  if (table_) return;  // see announce_if_current()
   end_ = options_.until_end ? std::optional(head.last()) : std::nullopt;
   if (!options_.until) return;
   if (options_.until->kind == ReplayStart::Kind::time)
@@ -333,6 +357,8 @@ bool LogReader::at_end() const { return end_ && progress_->next() > *end_; }
 // Delivers what is at hand, first from pages and then from early runs. It then ends the
 // subscription or fetches more, if either is due.
 void LogReader::read() {
+  if (is_in_scan() && read_table()) return;
+
   while (progress_ && !reading_ && page_.empty() && !at_end()) {
     const auto page = ahead_->take(progress_->next());
     if (!page) break;
@@ -340,6 +366,7 @@ void LogReader::read() {
     deliver_page();
   }
   deliver_early_runs();
+  announce_if_current();
   if (at_end()) {
     const StreamPosition last = durable::position_in(progress_->head(), progress_->next() - 1);
     const bool has_ended_now = subscription_->detach({}, last);
@@ -364,16 +391,24 @@ void LogReader::read() {
   ask(std::move(call), &LogReader::on_page);
 }
 
-void LogReader::on_page(const durable::Answer& answer) {
-  if (at_end()) return;  // Multicasts have brought the rest meanwhile.
-  const durable::Head& head = answer.head();
-  if (head.life() != progress_->head().life())
-    return fail(explained(errc::no_such_group, ErrorCause::deleted));
-  ahead_->resume(answer);
+// Ends the subscription if the group has been deleted since it began.
+bool LogReader::is_same_life(const durable::Head& head) {
+  if (head.life() != progress_->head().life()) {
+    fail(explained(errc::no_such_group, ErrorCause::deleted));
+    return false;
+  }
   // The other side of a split has acknowledged messages that this log will never have.
   if (head.identity() == progress_->head().identity() &&
       head.last_rival() != progress_->head().last_rival())
     subscription_->push(Lost{0, true, LossCause::restored});
+  return true;
+}
+
+void LogReader::on_page(const durable::Answer& answer) {
+  if (at_end()) return;  // Multicasts have brought the rest meanwhile.
+  const durable::Head& head = answer.head();
+  if (!is_same_life(head)) return;
+  ahead_->resume(answer);
   const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty());
   if (lost != 0) {
     // The log has gone back, so the positions that were fetched or heard no longer apply.
@@ -383,7 +418,12 @@ void LogReader::on_page(const durable::Answer& answer) {
     last_heard_ = 0;
     set_end(head);
     subscription_->push(Lost{lost, true, LossCause::restored},
-                        durable::position_in(head, progress_->next() - 1));
+                        durable::position_in(head, table_ ? 0 : progress_->next() - 1));
+    if (table_) scan_table(SyncState::reset);
+    return read();
+  }
+  if (progress_->next() < head.first() && table_) {
+    scan_table(SyncState::behind);
     return read();
   }
   if (progress_->next() < head.first()) {
@@ -401,6 +441,87 @@ void LogReader::on_page(const durable::Answer& answer) {
   if (!add_page(answer)) return fail(errc::protocol);
   on_drained();
 }
+
+// --- The table ---
+//
+// From the start of a scan until the subscriber has caught up, its position is 0, and its messages
+// are marked as `last`, which keeps it there. A subscription that resumes at 0 starts over.
+
+void LogReader::open_table(const durable::Head& head, const std::optional<StreamPosition>& after) {
+  if (!after) {
+    subscription_->set_position(durable::position_in(head, 0));
+    table_->scan(0, /*with_removals=*/false);
+  } else if (after->sequence == 0 || progress_->next() != after->sequence + 1) {
+    scan_table(SyncState::reset);
+  } else {
+    table_->replay_to(head.last());
+  }
+}
+
+void LogReader::scan_table(SyncState reason) {
+  table_->scan(reason == SyncState::reset ? 0 : progress_->next() - 1, /*with_removals=*/true);
+  ahead_->clear();
+  page_.clear();
+  while (!early_.empty()) early_.pop();
+  subscription_->push(Sync{reason}, durable::position_in(progress_->head(), 0));
+}
+
+// Returns whether the scan goes on.
+bool LogReader::read_table() {
+  if (reading_ || !page_.empty()) return true;
+  if (!table_->needs_page()) {
+    table_->end_scan();
+    return false;
+  }
+  reading_ = true;
+  durable::Call call = durable::make_call(durable::Call::READ_VALUES, name_, proof_);
+  call.set_filter(options_.filter);
+  table_->describe_page(call);
+  ask(std::move(call), &LogReader::on_values);
+  return true;
+}
+
+void LogReader::on_values(const durable::Answer& answer) {
+  const durable::Head& head = answer.head();
+  if (!is_same_life(head)) return;
+  if (!head.keep_last()) return fail(missing_table());
+  const durable::Head& earlier = progress_->head();
+  const bool has_gone_back =
+      head.identity() != earlier.identity() ||
+      durable::shared_length(head, durable::position_in(earlier, earlier.last())) < earlier.last();
+  if (!has_gone_back) table_->on_page(answer);
+  *progress_ = durable::ReadProgress(head, table_->scan_end() + 1);
+  // Multicasts are ignored during a scan.
+  progress_->poll();
+  if (has_gone_back) {
+    subscription_->push(Lost{0, true, LossCause::restored});
+    scan_table(SyncState::reset);
+    return read();
+  }
+  for (const std::string& bytes : answer.chunks()) {
+    std::uint64_t any_position = UINT64_MAX;
+    if (!add_chunk(bytes, any_position)) return fail(errc::protocol);
+  }
+  last_time_ = 0;
+  on_drained();
+}
+
+void LogReader::announce_if_current() {
+  if (!table_ || unanswered_ticks_ > unanswered_ticks_max) return;
+  if (!table_->becomes_current(progress_->next())) return;
+  const std::uint64_t last = progress_->next() - 1;
+  subscription_->push(Sync{SyncState::caught_up}, durable::position_in(progress_->head(), last));
+  if (options_.until_end) end_ = last;
+}
+
+void LogReader::watch_log() {
+  if (!unanswered_ticks_ || *unanswered_ticks_ > unanswered_ticks_max) return;
+  ++*unanswered_ticks_;
+  if (*unanswered_ticks_ > unanswered_ticks_max)
+    subscription_->push(Sync{SyncState::log_unreachable});
+}
+
+// --- Pages ---
 
 // Appends the answer's messages to `page_`. Returns false if a chunk is malformed or leaves a hole.
 bool LogReader::add_page(const durable::Answer& answer) {
@@ -489,6 +610,7 @@ void LogReader::deliver_page() {
     const bool is_delivered = deliver(page_.front());
     if (!is_delivered) return;
     page_.pop_front();
+    announce_if_current();
   }
 }
 
@@ -505,6 +627,11 @@ bool LogReader::check_subject(Run& run) {
 // Queues the run's messages from the next position up to the end. The run must not start after the
 // next position. Returns false if it has to wait, for room, an access list or the end.
 bool LogReader::deliver(Run& run) {
+  if (is_in_scan()) {
+    run.message.last = true;
+    return check_subject(run) && (run.skipped || subscription_->offer(run.message));
+  }
+
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
   if (known >= run.count || at_end()) return true;
@@ -521,7 +648,7 @@ bool LogReader::deliver(Run& run) {
   }
   if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
   run.count -= static_cast<std::uint32_t>(known);
-  run.message.last = next == marked_last_;
+  run.message.last = next == marked_last_ || is_incomplete();
   const bool is_taken = subscription_->offer(run.message, run.count);
   if (!is_taken && scribe::planted_bug != scribe::PlantedBug::refusal_ignored) return false;
   progress_->advance_to(next + run.count);
@@ -538,6 +665,7 @@ void LogReader::later(Duration delay, void (LogReader::*step)()) {
 void LogReader::tick() {
   ++ticks_;
   lost_since_tick_ = false;
+  watch_log();
   if (end_search_) end_search_->is_due = true;
   // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
   const std::uint64_t version = client_.host().scribe.access_version(group_);
@@ -551,7 +679,7 @@ void LogReader::tick() {
   }
   // The subscriber is told of skipped positions. Otherwise a consumer with a rare filter would seem
   // to lag, and later to have missed messages.
-  if (skipped_ && progress_->next() > 1 && subscription_->has_room()) {
+  if (skipped_ && !is_incomplete() && progress_->next() > 1 && subscription_->has_room()) {
     skipped_ = false;
     subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
   }

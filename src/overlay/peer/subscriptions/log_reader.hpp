@@ -3,7 +3,8 @@
 // A multicast is used only while the queue has room, and waits in EarlyRuns for its turn.
 // Everything else is read from the log, so a slow subscriber costs little memory and never delays
 // publishers. durable::ReadProgress decides when to read, and durable::ReadAhead keeps pages in
-// flight. On the overlay's thread.
+// flight. With JoinOptions::last, durable::TableProgress says when to read the log's table instead.
+// On the overlay's thread.
 #pragma once
 
 #include <deque>
@@ -12,6 +13,7 @@
 #include "overlay/durable/client.hpp"
 #include "overlay/durable/read_ahead.hpp"
 #include "overlay/durable/read_progress.hpp"
+#include "overlay/durable/table_progress.hpp"
 #include "overlay/peer/subscriptions/early_runs.hpp"
 #include "overlay/peer/subscriptions/join_kind.hpp"
 #include "overlay/peer/subscriptions/subject_rights.hpp"
@@ -70,11 +72,20 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void deliver_early_runs();
   void drop_early_run();
   void read();
+  bool is_same_life(const durable::Head& head);
   void on_page(const durable::Answer& answer);
   bool add_page(const durable::Answer& answer);
   bool add_chunk(const std::string& bytes, std::uint64_t& end);
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
+  void open_table(const durable::Head& head, const std::optional<StreamPosition>& after);
+  void scan_table(SyncState reason);
+  bool read_table();
+  void on_values(const durable::Answer& answer);
+  void announce_if_current();
+  void watch_log();
+  bool is_in_scan() const { return table_ && table_->is_in_scan(); }
+  bool is_incomplete() const { return table_ && table_->is_incomplete(); }
   void deliver_page();
   bool check_subject(Run& run);
   bool deliver(Run& run);
@@ -115,6 +126,11 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::uint64_t last_time_ = 0;  // The time of the last chunk helps the gateway to find the next.
   std::uint64_t access_version_ = 0;  // as of the latest tick
   int access_checks_left_ = 0;        // So many ticks still poll the log after a change of access.
+
+  // --- The table ---
+  bool wants_table_ = false;                     // if the log has one
+  std::optional<durable::TableProgress> table_;  // set once such a log is open
+  std::optional<int> unanswered_ticks_;          // since the oldest call that has not succeeded
 
   // --- Multicasts ---
   EarlyRuns early_;

@@ -3,9 +3,32 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::node {
 namespace {
+
+wire::Multicast message_at(const durable::Chunk& chunk, std::uint32_t index) {
+  wire::BatchReader contents(chunk.batch(), chunk.count());
+  for (std::uint32_t skipped = 0; skipped < index; ++skipped) contents.next();
+  wire::Multicast message;
+  message.id = durable::first_id(chunk);
+  message.id.sequence += index;
+  message.body = Buffer::copy_of(contents.next());
+  return message;
+}
+
+// The page starts at the subject, so that its first message decides.
+StoredLast stored_value(const durable::Answer& page, std::string_view subject) {
+  durable::Chunk chunk;
+  if (page.chunks().empty()) return {};
+  const bool is_parsed = durable::parse(page.chunks(0), chunk);
+  std::string_view names = chunk.names();
+  if (!is_parsed || !durable::is_valid(chunk) || names.empty() || wire::take_name(names) != subject)
+    return {};
+  if (wire::is_removal(chunk.batch())) return {.is_removed = true};
+  return {message_at(chunk, 0)};
+}
 
 // Returns the page's message at `position`, if it has this subject. The subject must be checked,
 // because the log may have been restored since it gave the position.
@@ -21,13 +44,7 @@ std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::
   std::string_view names = chunk.names();
   wire::take_names(names, index);
   if (wire::take_name(names) != subject) return std::nullopt;
-  wire::BatchReader contents(chunk.batch(), chunk.count());
-  for (std::uint32_t skipped = 0; skipped < index; ++skipped) contents.next();
-  wire::Multicast message;
-  message.id = durable::first_id(chunk);
-  message.id.sequence += index;
-  message.body = Buffer::copy_of(contents.next());
-  return message;
+  return message_at(chunk, index);
 }
 
 }  // namespace
@@ -52,6 +69,14 @@ void find_stored_last(durable::Client& client, const wire::GroupName& log,
   client.call(std::move(open), [=, &client](const durable::Answer& opened) {
     const std::uint64_t position = opened.position();
     if (opened.error() != 0) return finish({});
+    if (opened.head().keep_last()) {
+      durable::Call read = durable::make_call(durable::Call::READ_VALUES, log, proof);
+      read.set_first_name(subject);
+      read.set_with_removals(true);
+      read.set_page_bytes(1);
+      return client.call(std::move(read),
+                         [=](const durable::Answer& page) { finish(stored_value(page, subject)); });
+    }
     if (position > opened.head().last()) return finish({.is_removed = opened.head().first() > 1});
     durable::Call read = durable::make_call(durable::Call::READ, log, proof);
     read.set_position(position);

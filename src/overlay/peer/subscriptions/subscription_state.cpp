@@ -155,6 +155,14 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::withdraw_work() {
   return work;
 }
 
+void SubscriptionState::set_takes_work(bool takes) {
+  const std::lock_guard lock(*this);
+  sealed_ = !takes;
+  if (!takes || !room_signal_) return;
+  room_signal_->arm();  // An anycast that was refused meanwhile has not armed it.
+  room_signal_->raise();
+}
+
 void SubscriptionState::hand_back(Handback work) {
   if (!work.runs.empty() && hand_back_) return hand_back_(shared_from_this(), std::move(work));
   if (work.done) work.done({});

@@ -130,6 +130,8 @@ class SubscriptionState : public SubscriptionReader,
   bool is_standby() const noexcept { return client_ && client_->standby; }
   std::vector<Delivery> withdraw_work() final;
   bool is_sealed() const noexcept { return sealed_; }
+  // Before the subscriber has it: whether it takes anycasts and requests to one member.
+  void set_takes_work(bool takes);
   void hand_back(Handback work) final;
   void offer_work(const std::function<void()>& then) final;
   // Set once, before the subscriber has it.
@@ -202,6 +204,10 @@ class SubscriptionState : public SubscriptionReader,
     push_notice(lanes_.droppable(), lost, rewound_to, mark);
   }
   void push(const NoLast& none) { push_notice(lanes_.kept(), none); }
+  // Only for a durable group, whose events are never dropped. `position` is as for Lost.
+  void push(const Sync& sync, const StreamPosition& position = {}) {
+    push_notice(lanes_.droppable(), sync, position);
+  }
   // Becomes one with that which was not taken yet.
   void push(Presence presence);
   void push(const RequestEnded& ended) { push_notice(lanes_.kept(), ended); }
@@ -286,7 +292,7 @@ class SubscriptionState : public SubscriptionReader,
 
   std::vector<Event> take(std::size_t max_events);
 
-  std::atomic<bool> sealed_ = false;  // by withdraw_work()
+  std::atomic<bool> sealed_ = false;  // by withdraw_work() or set_takes_work()
   std::atomic<bool> became_direct_ = false;
   const GroupName group_;
   std::shared_ptr<RoomSignal> room_signal_;

@@ -174,6 +174,7 @@ int run_create(Context& context, const CreateCommand& command) {
     if (done.retention) {
       object["max_age_ms"] = done.retention->age.count();
       object["max_size"] = done.retention->bytes;
+      object["keep_last"] = done.retention->keep_last;
     }
     print_json(object);
   } else if (done.existed) {

@@ -22,6 +22,7 @@ void print_history(const GroupHistory& history) {
   print_line("max age    " +
              age_limit_text(static_cast<std::uint64_t>(history.retention.age.count())));
   print_line("max size   " + size_limit_text(history.retention.bytes));
+  if (history.retention.keep_last) print_line("keeps      the last message of each name");
   for (const std::string& pattern : history.subjects) print_line("subject    " + pattern);
   for (const auto& [name, position] : history.consumers) {
     const auto lag = node::consumer_lag(position, history.first, history.last);

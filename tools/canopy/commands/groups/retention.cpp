@@ -13,6 +13,7 @@ namespace json = boost::json;
 
 struct RetentionCommand : GroupCommand {
   json::object parameters;
+  bool keep_last = false;
 };
 
 // Checks an option here, and passes its text on to the daemon.
@@ -38,13 +39,15 @@ json::object run_verb(Context& context, const RetentionCommand& command, const c
 
 int run_retention(Context& context, const RetentionCommand& given) {
   if (given.parameters.empty())
-    throw UsageError("retention: give --max-age or --max-size; `canopy history` shows them");
+    throw UsageError(
+        "retention: give --max-age, --max-size or --keep-last; `canopy history` shows them");
   const json::object result = run_verb(context, given, "set-retention");
   if (context.json) {
     print_json(result);
   } else {
     print_line("max age    " + age_limit_text(listed_number(result, "max_age_ms")));
     print_line("max size   " + size_limit_text(listed_number(result, "max_size")));
+    if (result.at("keep_last").as_bool()) print_line("keeps      the last message of each name");
   }
   return 0;
 }
@@ -63,6 +66,11 @@ void declare_retention(Command& command) {
                       pass_on(given.parameters, "max_size", parse_byte_size, node::size_forms),
                       "How much the group keeps; 0 for no limit")
       .value_name("SIZE");
+  command.flag("--keep-last", given.keep_last,
+               "From now on, keep the last message of each name, whatever the limits");
+  command.check([&given] {
+    if (given.keep_last) given.parameters["keep_last"] = true;
+  });
   command.footer(
       "Needs the right to manage. A limit that is not given stays as it is. Messages beyond the\n"
       "new limits are removed at once. Consumers keep their positions. `canopy history` shows\n"

@@ -309,6 +309,9 @@ void declare_join(Command& command) {
       "--presence prints lines such as \"3 members (+1: b)\", at most once a second.\n\n"
       "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
       "message yet\" (the event no_last) and waits for the first message.\n\n"
+      "If the group has --keep-last, --last prints each name's last message, reports \"caught\n"
+      "up\" (the event caught_up), and prints the changes. A line without a tab is a removal.\n"
+      "With --until-end, it exits once it has caught up.\n\n"
       "The exit status is 1 if messages were lost, or if --timeout expires before --count\n"
       "messages have arrived.");
 }

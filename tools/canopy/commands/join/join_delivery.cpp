@@ -105,6 +105,8 @@ void JoinDelivery::on_notice(Membership& member, const Event& event) {
     join_.printer.presence(member, *presence);
   } else if (std::holds_alternative<NoLast>(event)) {
     join_.printer.no_last(member);
+  } else if (const auto* sync = std::get_if<Sync>(&event)) {
+    join_.printer.sync(member, sync->state);
   } else if (const auto* detached = std::get_if<Detached>(&event)) {
     on_end(member, detached->reason);
   }

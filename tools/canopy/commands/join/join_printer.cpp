@@ -15,6 +15,21 @@ namespace canopy::tools {
 
 namespace json = boost::json;
 
+namespace {
+
+const char* sync_text(SyncState state) {
+  switch (state) {
+    case SyncState::caught_up: return "caught up";
+    case SyncState::reset: return "reading all names again; those that do not follow are gone";
+    case SyncState::behind: return "changes have expired, so only the last of each name follows";
+    case SyncState::daemon_unreachable: return "the daemon is out of reach, so values may be stale";
+    case SyncState::log_unreachable: break;
+  }
+  return "the log is out of reach, so values may be stale";
+}
+
+}  // namespace
+
 void JoinPrinter::set_matched_name(const JoinedGroup& member, std::string_view name) {
   matched_name_ = name;
   if (!format_.raw()) matched_label_ = GroupName{matched_name_, member.given_creator}.to_string();
@@ -35,13 +50,17 @@ void JoinPrinter::append(const JoinedGroup& member, const Message& message,
     if (message.stored_at_ms != 0) object["stored_at_ms"] = message.stored_at_ms;
     object["anycast"] = message.anycast;
     if (message.last) object["last"] = true;
+    if (message.is_removal()) object["removed"] = true;
     put_headers(object, message.headers);
     put_bytes(object, "payload", payload);
     text.append(json::serialize(object)) += '\n';
   } else {
-    if ((member.named || command_.groups.size() > 1) && !format_.raw())
-      text.append(message_label(member)) += '\t';
-    format_.append(text, payload);
+    const bool has_label = (member.named || command_.groups.size() > 1) && !format_.raw();
+    if (has_label) text.append(message_label(member));
+    // The line of a removal has only the name, which tells it from an empty message.
+    const bool is_removal = message.is_removal();
+    if (has_label && !is_removal) text += '\t';
+    format_.append(text, is_removal ? std::string_view() : payload);
   }
 }
 
@@ -80,6 +99,15 @@ void JoinPrinter::no_last(const JoinedGroup& member) {
     print_event(event("no_last", member));
   } else {
     complain(fmt::format("{}: no message yet, waiting for the first", member.label));
+  }
+}
+
+void JoinPrinter::sync(const JoinedGroup& member, SyncState state) {
+  if (json_) {
+    print_event(event(to_string(state), member));
+  } else {
+    lines_.drain();  // On a terminal, the notice keeps its place among the lines.
+    complain(fmt::format("{}: {}", member.label, sync_text(state)));
   }
 }
 

@@ -36,6 +36,7 @@ class JoinPrinter {
 
   void joined(const JoinedGroup& member, std::uint64_t new_consumer_at, bool again);
   void no_last(const JoinedGroup& member);
+  void sync(const JoinedGroup& member, SyncState state);
   void presence(const JoinedGroup& member, const Presence& presence);
   void lost(const JoinedGroup& member, const Lost& lost);
   void gap(const JoinedGroup& member, const Gap& gap);

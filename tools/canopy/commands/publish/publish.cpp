@@ -21,6 +21,7 @@
 #include "common/progress_bar.hpp"
 #include "node/client/message_series.hpp"
 #include "overlay/wire/key_header.hpp"
+#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::tools {
 
@@ -272,6 +273,11 @@ class Publishing final : private client::MessageSeries::Events {
       text = fmt::format(
           "this peer exceeds the publish rate limit of the group's root: try again in {} ms",
           wait.count());
+    if (error_cause(outcome.error) == ErrorCause::wrong_last_position)
+      text = outcome.first.position == 0
+                 ? "not stored, because the name has no message"
+                 : fmt::format("not stored, because the name's last message is at #{}",
+                               outcome.first.position);
     const bool has_no_group = outcome.error == errc::no_such_group;
     if (has_no_group && command_.require == 0 && !command_.to_one &&
         !command_.options.require_storage)
@@ -333,13 +339,18 @@ void declare_publish(Command& command) {
                     });
   command.check([&given, text] {
     if (given.binary && !given.lines) throw UsageError("publish: --binary needs --lines");
+    if (given.options.remove && (given.lines || text.given()))
+      throw UsageError("publish: --remove takes no message");
+    if (given.options.if_position && given.lines)
+      throw UsageError("publish: --if-position is for a single message: omit --lines");
     if (given.lines && given.text.empty()) given.text = "-";
     if (given.lines && given.text != "-")
       throw UsageError("publish: --lines reads standard input: give - instead of the text");
-    if (given.text.empty() && !text.given())
+    if (given.text.empty() && !text.given() && !given.options.remove)
       throw UsageError("publish: no message: give its text, or - for standard input");
     given.headers = parse_headers("publish", given.header_words);
     wire::add_key_header(given.headers, given.options.key);
+    if (given.options.remove) wire::add_removal_header(given.headers);
   });
   add_token(command, given, &AccessList::publish);
   command.footer(
