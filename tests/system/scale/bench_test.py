@@ -117,6 +117,7 @@ class Command(unittest.TestCase):
             "shards --systems four-shards": "gateways_us",
             "sizing --rows steady --megabytes 1 --minutes 0.02": "database_max_mb",
             "topics --rows raw,envelopes --seconds 0.02": "deliveries_per_s",
+            "values --rows updates --systems command --updates 100": "per_s",
             "websocket --rows fan-out --systems canopy --bursts 1": "deliveries_per_s",
         }.items():
             with self.subTest(command):

@@ -1,4 +1,4 @@
-# The workers of `scripts/bench fanout` and `links`. Build them with the target fanout-workers.
+# The workers of `scripts/bench fanout`, `links` and `values`. Build the target fanout-workers.
 
 add_library(fanout_harness STATIC line_pipe.cpp message_source.cpp tally.cpp worker.cpp)
 target_include_directories(fanout_harness PUBLIC ${PROJECT_SOURCE_DIR}/tools)
@@ -14,7 +14,8 @@ canopy_optimise(fanout_harness fanout-canopy)
 # The other workers do not link Asio, which the precompiled header needs.
 set_property(TARGET fanout_harness PROPERTY DISABLE_PRECOMPILE_HEADERS ON)
 canopy_link_first(fanout-canopy common overlay node)
-add_custom_target(fanout-workers DEPENDS fanout-canopy)
+fanout_worker(watch_canopy canopy::node)
+add_custom_target(fanout-workers DEPENDS fanout-canopy fanout-watch_canopy)
 
 # fanout_optional_worker(<name> <header> <library>): a worker, if its client library is installed.
 function(fanout_optional_worker name header library)
@@ -29,4 +30,5 @@ function(fanout_optional_worker name header library)
 endfunction()
 
 fanout_optional_worker(nats nats/nats.h nats)
+fanout_optional_worker(watch_nats nats/nats.h nats)
 fanout_optional_worker(zenoh zenoh.h zenohc)
