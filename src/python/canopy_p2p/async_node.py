@@ -131,11 +131,13 @@ class AsyncNode:
         return subscription
 
     async def watch(self, group: str, filter: str = ">", *, on_change: OnChange = None,
-                    timeout: float | None = 30, **options: Unpack[GroupOptions]) -> Watch:
+                    token: str | None = None, token_file: PathLike | None = None,
+                    timeout: float | None = 30) -> Watch:
         """See `Node.watch`. `on_change` is a plain function, and runs in the event loop."""
         in_loop = on_change and functools.partial(asyncio.get_running_loop().call_soon_threadsafe,
                                                   on_change)
-        watch = Watch(self.node._handle, group, {**options, "filter": filter}, in_loop, timeout)
+        options = {"filter": filter, "token": token, "token_file": token_file}
+        watch = Watch(self.node._handle, group, options, in_loop, timeout)
         await watch._changes._join.run_async()
         try:
             await asyncio.to_thread(watch._load, timeout)

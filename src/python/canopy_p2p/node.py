@@ -191,13 +191,15 @@ class Node:
         return subscription
 
     def watch(self, group: str, filter: str = ">", *, on_change: OnChange = None,
-              timeout: float | None = 30, **options: Unpack[GroupOptions]) -> Watch:
+              token: str | None = None, token_file: PathLike | None = None,
+              timeout: float | None = 30) -> Watch:
         """Returns the last payload of each name in a group with `keep_last`, once it has them all.
 
         The mapping then stays current. Its thread calls `on_change(name, data)` for each change,
         and `data` is None if the name has been removed.
         """
-        watch = Watch(self._handle, group, {**options, "filter": filter}, on_change, timeout)
+        options = {"filter": filter, "token": token, "token_file": token_file}
+        watch = Watch(self._handle, group, options, on_change, timeout)
         watch._changes._join.run()
         watch._load(timeout)
         return watch

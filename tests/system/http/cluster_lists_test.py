@@ -62,9 +62,11 @@ class Lists(WebCase):
         expected = {"complete": True, "missing": [], "reasons": {}, "groups": [
             {"group": "x.empty@them", "mode": "durable", "root": root("x.empty@them"),
              "place": "peer:b", "gateway": "b", "max_age_ms": 0, "max_size": 1 << 20,
+             "keep_last": False,
              "bytes": 0, "first": 1, "last": 0, "consumers": {}},
             {"group": "x.log", "mode": "durable", "root": root("x.log"), "place": "peer:a",
              "gateway": "a", "max_age_ms": 0, "max_size": 0, "bytes": size, "first": 1,
+             "keep_last": False,
              "last": 5, "consumers": {"slow": {"behind": 4, "expired": 0}}},
             {"group": "x.ordered", "mode": "ordered", "root": root("x.ordered")}]}
         self.assertEqual(self.c.ok("/v1/groups?all=true&prefix=x.", token="inspect"), expected)
@@ -91,7 +93,7 @@ class Lists(WebCase):
             self.assertEqual(row["consumers"], {"slow": {"behind": 2, "expired": 0}})
         for row in (local(self.c), remote(self.a), remote(self.c, other)):
             self.assertEqual(row.keys() - {"group", "mode", "root", "place", "gateway"},
-                             {"max_age_ms", "max_size", "restricted"})
+                             {"max_age_ms", "max_size", "keep_last", "restricted"})
         self.assertNotIn('"secret', self.a.ok("/metrics"))
 
     def test_bad_parameters_are_refused(self):

@@ -82,7 +82,8 @@ class Verbs(WebCase):
         for call in PROTOCOLS:
             with self.subTest(group := f"life/{call.__name__}"):
                 self.assertEqual(call(self.b, "create", group, mode="durable", max_age="2h"),
-                                 {"existed": False, "max_age_ms": 7_200_000, "max_size": 0})
+                                 {"existed": False, "max_age_ms": 7_200_000, "max_size": 0,
+                                  "keep_last": False})
                 receipt = self.b.publish(group, "one")
                 call(self.b, "commit", group, consumer="c", position=f"{receipt['epoch']}-1")
                 history = call(self.b, "history", group)
@@ -101,7 +102,8 @@ class Verbs(WebCase):
                 epoch = [self.b.publish(group, text) for text in "abcde"][0]["epoch"]
                 call(self.b, "commit", group, consumer="c", position=f"{epoch}-1")
                 self.assertEqual(call(self.b, "set-retention", group, max_age="90d"),
-                                 {"max_age_ms": 90 * 86_400_000, "max_size": 1 << 20})
+                                 {"max_age_ms": 90 * 86_400_000, "max_size": 1 << 20,
+                                  "keep_last": False})
                 self.assertEqual(call(self.b, "purge", group, before="4"),
                                  {"removed": 3, "first": 4, "last": 5})
                 history = call(self.b, "history", group)
@@ -115,7 +117,7 @@ class Verbs(WebCase):
 
     def test_create_accepts_the_settings_that_the_group_has(self):
         over_control(self.b, "create", "settled", mode="durable", join="peer:a,peer:b")
-        limits = {"existed": True, "max_age_ms": 0, "max_size": 0}
+        limits = {"existed": True, "max_age_ms": 0, "max_size": 0, "keep_last": False}
         for call in PROTOCOLS:
             self.assertEqual(call(self.a, "create", "settled", mode="durable", max_age="0",
                                   join="peer:b,peer:a"), limits)

@@ -27,8 +27,6 @@ constexpr std::size_t early_run_overhead = 1024;
 // A message gets its time before it is written, and the log finds it only afterwards.
 constexpr std::uint64_t log_write_time_ms = 500;
 constexpr std::uint64_t clock_drift_ms = 1000;
-// The reader of a table is told that the log is unreachable after so many ticks without an answer.
-constexpr int unanswered_ticks_max = 3;
 constexpr Duration lease_retry_pause = std::chrono::milliseconds(50);
 
 // Shortens a run of `count` messages to the first `kept`.
@@ -45,12 +43,6 @@ void cut_run(Message& run, std::uint32_t count, std::uint32_t kept) {
   for (std::uint32_t index = 0; index < kept; ++index)
     size += wire::batch_prefix_size + reader.next().size();
   run.payload = Payload(run.payload.owner(), batch.substr(0, size));
-}
-
-boost::system::error_code missing_table() {
-  return with_text(errc::unsupported, ErrorCause::none,
-                   "the group does not keep the last message of each name: add that with `canopy "
-                   "retention GROUP --keep-last`");
 }
 
 boost::system::error_code filter_conflict(const std::string& stored) {
@@ -98,9 +90,7 @@ void LogReader::ask(durable::Call call, Step then) {
     const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
     self->reading_ = false;
     if (error == errc{}) {
-      const bool was_unreachable = self->unanswered_ticks_ > unanswered_ticks_max;
-      self->unanswered_ticks_.reset();
-      if (was_unreachable) self->table_->replay_to(answer.head().last());
+      self->on_log_answered(answer.head());
       return (*self.*then)(answer);
     }
     if (durable::cause_of(answer) == ErrorCause::consumer_in_use &&
@@ -189,9 +179,7 @@ void LogReader::open() {
 
 void LogReader::on_opened(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
-  if (wants_table_ && !head.keep_last() && !options_.filter.empty()) return fail(missing_table());
-  if (wants_table_ && head.keep_last()) table_.emplace();
-  if (wants_table_ && !table_) subscription_->set_takes_work(true);
+  if (!choose_table(head)) return;
   const auto after = std::exchange(options_.resume_after, std::nullopt);
   const std::uint64_t next = after ? resume(answer, *after) : answer.position();
   progress_ = std::make_unique<durable::ReadProgress>(head, next);
@@ -441,87 +429,6 @@ void LogReader::on_page(const durable::Answer& answer) {
   if (!add_page(answer)) return fail(errc::protocol);
   on_drained();
 }
-
-// --- The table ---
-//
-// From the start of a scan until the subscriber has caught up, its position is 0, and its messages
-// are marked as `last`, which keeps it there. A subscription that resumes at 0 starts over.
-
-void LogReader::open_table(const durable::Head& head, const std::optional<StreamPosition>& after) {
-  if (!after) {
-    subscription_->set_position(durable::position_in(head, 0));
-    table_->scan(0, /*with_removals=*/false);
-  } else if (after->sequence == 0 || progress_->next() != after->sequence + 1) {
-    scan_table(SyncState::reset);
-  } else {
-    table_->replay_to(head.last());
-  }
-}
-
-void LogReader::scan_table(SyncState reason) {
-  table_->scan(reason == SyncState::reset ? 0 : progress_->next() - 1, /*with_removals=*/true);
-  ahead_->clear();
-  page_.clear();
-  while (!early_.empty()) early_.pop();
-  subscription_->push(Sync{reason}, durable::position_in(progress_->head(), 0));
-}
-
-// Returns whether the scan goes on.
-bool LogReader::read_table() {
-  if (reading_ || !page_.empty()) return true;
-  if (!table_->needs_page()) {
-    table_->end_scan();
-    return false;
-  }
-  reading_ = true;
-  durable::Call call = durable::make_call(durable::Call::READ_VALUES, name_, proof_);
-  call.set_filter(options_.filter);
-  table_->describe_page(call);
-  ask(std::move(call), &LogReader::on_values);
-  return true;
-}
-
-void LogReader::on_values(const durable::Answer& answer) {
-  const durable::Head& head = answer.head();
-  if (!is_same_life(head)) return;
-  if (!head.keep_last()) return fail(missing_table());
-  const durable::Head& earlier = progress_->head();
-  const bool has_gone_back =
-      head.identity() != earlier.identity() ||
-      durable::shared_length(head, durable::position_in(earlier, earlier.last())) < earlier.last();
-  if (!has_gone_back) table_->on_page(answer);
-  *progress_ = durable::ReadProgress(head, table_->scan_end() + 1);
-  // Multicasts are ignored during a scan.
-  progress_->poll();
-  if (has_gone_back) {
-    subscription_->push(Lost{0, true, LossCause::restored});
-    scan_table(SyncState::reset);
-    return read();
-  }
-  for (const std::string& bytes : answer.chunks()) {
-    std::uint64_t any_position = UINT64_MAX;
-    if (!add_chunk(bytes, any_position)) return fail(errc::protocol);
-  }
-  last_time_ = 0;
-  on_drained();
-}
-
-void LogReader::announce_if_current() {
-  if (!table_ || unanswered_ticks_ > unanswered_ticks_max) return;
-  if (!table_->becomes_current(progress_->next())) return;
-  const std::uint64_t last = progress_->next() - 1;
-  subscription_->push(Sync{SyncState::caught_up}, durable::position_in(progress_->head(), last));
-  if (options_.until_end) end_ = last;
-}
-
-void LogReader::watch_log() {
-  if (!unanswered_ticks_ || *unanswered_ticks_ > unanswered_ticks_max) return;
-  ++*unanswered_ticks_;
-  if (*unanswered_ticks_ > unanswered_ticks_max)
-    subscription_->push(Sync{SyncState::log_unreachable});
-}
-
-// --- Pages ---
 
 // Appends the answer's messages to `page_`. Returns false if a chunk is malformed or leaves a hole.
 bool LogReader::add_page(const durable::Answer& answer) {

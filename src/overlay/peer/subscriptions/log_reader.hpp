@@ -78,12 +78,14 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool add_chunk(const std::string& bytes, std::uint64_t& end);
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
+  bool choose_table(const durable::Head& head);
   void open_table(const durable::Head& head, const std::optional<StreamPosition>& after);
   void scan_table(SyncState reason);
   bool read_table();
   void on_values(const durable::Answer& answer);
   void announce_if_current();
   void watch_log();
+  void on_log_answered(const durable::Head& head);
   bool is_in_scan() const { return table_ && table_->is_in_scan(); }
   bool is_incomplete() const { return table_ && table_->is_incomplete(); }
   void deliver_page();
