@@ -4,9 +4,9 @@
 #include "node/client/queries.hpp"
 #include "node/local_peer.hpp"
 #include "node/node_core.hpp"
+#include "overlay/peer/common/removal_header.hpp"
 #include "overlay/wire/key_header.hpp"
 #include "overlay/wire/named_batch.hpp"
-#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::node {
 namespace {
@@ -92,7 +92,7 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
                             std::string_view condition) {
   wire::add_key_header(options.headers, options.key);
   if (options.remove) {
-    wire::add_removal_header(options.headers);
+    node::add_removal_header(options.headers);
     options.require_storage = true;
   }
   auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);

@@ -92,7 +92,8 @@ class Watches(PythonCase):
         for data in "123":
             self.admin.publish_confirmed("flags.search", data)
         events, _ = read("&after=" + after)
-        self.assertEqual([(each["event"], each.get("group"), each.get("removed")) for each in events],
+        summary = [(each["event"], each.get("group"), each.get("removed")) for each in events]
+        self.assertEqual(summary,
                          [("behind", None, None), ("message", "flags.checkout", True),
                           ("message", "flags.search", None), ("caught_up", None, None),
                           ("ended", None, None)])

@@ -101,6 +101,7 @@ def start_watcher(case: Case, command: list[object],
         [*map(str, command)], env=os.environ | variables, stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE, text=True, preexec_fn=stop_with_parent))
     case.cleanup.callback(process.kill)
+    line = ""
     for line in process.stderr or ():
         if line.endswith(": caught up\n"):  # The command's time includes the start of its process.
             return process, time.monotonic() - start
@@ -108,7 +109,7 @@ def start_watcher(case: Case, command: list[object],
             return process, float(line.split()[-1])
         if line.startswith("caught up"):
             break
-    raise Failure("a watcher has not got all names")
+    raise Failure(f"a watcher has not got all names: {line.strip()}")
 
 
 def measure(case: Case) -> Figures:

@@ -6,8 +6,8 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/consumer_filter.hpp"
 #include "overlay/durable/epochs.hpp"
+#include "overlay/peer/common/removal_header.hpp"
 #include "overlay/wire/batch.hpp"
-#include "overlay/wire/removal_header.hpp"
 #include "overlay/wire/state_codec.hpp"
 
 namespace canopy::durable {
@@ -366,7 +366,7 @@ boost::system::result<std::uint64_t, errc> Transaction::last_position_of(
     get(value_key(name), stored);
     const durable::Chunk* added = table_.find(name);
     const durable::Chunk& last = added != nullptr ? *added : stored;
-    return wire::is_removal(last.batch()) ? std::uint64_t{0} : last.position();
+    return node::is_removal(last.batch()) ? std::uint64_t{0} : last.position();
   }
   if (names_ == nullptr) return errc::no_storage;
   const auto added = added_names_.find(name);

@@ -2,9 +2,9 @@
 
 #include <canopy/pattern.hpp>
 
+#include "overlay/peer/common/removal_header.hpp"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/log_labels.hpp"
-#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::durable {
 namespace {
@@ -74,7 +74,7 @@ void add_values(const Call& call, std::span<queue::Record> stored, Answer& answe
     const bool is_parsed = parse(record.value, value);
     const bool is_known = value.position() < call.position();
     const bool is_later = call.end() != 0 && value.position() >= call.end();
-    const bool is_needless = !call.with_removals() && wire::is_removal(value.batch());
+    const bool is_needless = !call.with_removals() && node::is_removal(value.batch());
     if (is_parsed && (is_known || is_later || is_needless)) continue;
     answer.add_chunks(std::move(record.value));
   }

@@ -6,8 +6,8 @@
 
 #include <canopy/pattern.hpp>
 
+#include "overlay/peer/common/removal_header.hpp"
 #include "overlay/peer/log_trimming.hpp"
-#include "overlay/wire/removal_header.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 #include "sim/cluster/memory_logs.hpp"
 #include "sim/cluster/peer_process.hpp"
@@ -82,7 +82,7 @@ class CurrentValues : public ClusterFixture {
   void publish(NodeIndex node, const std::string& name, const PublishOptions& options = {},
                std::size_t bytes = 8) {
     wire::Headers headers;
-    if (options.remove) wire::add_removal_header(headers);
+    if (options.remove) node::add_removal_header(headers);
     ++unanswered;
     const auto done = [this](const node::BatchOutcome& outcome) {
       if (outcome.count == 0) return;
@@ -180,7 +180,7 @@ class CurrentValues : public ClusterFixture {
     for (std::uint64_t position = chunk.position(); !contents.done(); ++position) {
       const std::string name(names.empty() ? "flags" : wire::take_name(names));
       model[name] = position;
-      if (wire::is_removal(contents.next())) model.erase(name);
+      if (node::is_removal(contents.next())) model.erase(name);
     }
   }
 

@@ -1,9 +1,9 @@
 #include "overlay/peer/subscriptions/stored_last.hpp"
 
 #include "overlay/durable/calls.hpp"
+#include "overlay/peer/common/removal_header.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/wire/batch.hpp"
-#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::node {
 namespace {
@@ -26,7 +26,7 @@ StoredLast stored_value(const durable::Answer& page, std::string_view subject) {
   std::string_view names = chunk.names();
   if (!is_parsed || !durable::is_valid(chunk) || names.empty() || wire::take_name(names) != subject)
     return {};
-  if (wire::is_removal(chunk.batch())) return {.is_removed = true};
+  if (node::is_removal(chunk.batch())) return {.is_removed = true};
   return {message_at(chunk, 0)};
 }
 

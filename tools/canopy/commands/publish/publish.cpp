@@ -20,8 +20,8 @@
 #include "canopy/process/stop_signals.hpp"
 #include "common/progress_bar.hpp"
 #include "node/client/message_series.hpp"
+#include "overlay/peer/common/removal_header.hpp"
 #include "overlay/wire/key_header.hpp"
-#include "overlay/wire/removal_header.hpp"
 
 namespace canopy::tools {
 
@@ -350,7 +350,7 @@ void declare_publish(Command& command) {
       throw UsageError("publish: no message: give its text, or - for standard input");
     given.headers = parse_headers("publish", given.header_words);
     wire::add_key_header(given.headers, given.options.key);
-    if (given.options.remove) wire::add_removal_header(given.headers);
+    if (given.options.remove) node::add_removal_header(given.headers);
   });
   add_token(command, given, &AccessList::publish);
   command.footer(

@@ -7,7 +7,7 @@
 
 #include "overlay/wire/content.hpp"
 
-namespace canopy::wire {
+namespace canopy::node {
 
 inline void add_removal_header(Headers& headers) {
   if (!has_removal_header(headers)) headers.emplace_back(removal_header, "true");
@@ -15,8 +15,8 @@ inline void add_removal_header(Headers& headers) {
 
 inline bool is_removal(std::string_view content) {
   Headers headers;
-  return !plain_payload(content) && parse_content(content, headers, content.size()) &&
+  return !wire::plain_payload(content) && wire::parse_content(content, headers, content.size()) &&
          has_removal_header(headers);
 }
 
-}  // namespace canopy::wire
+}  // namespace canopy::node
