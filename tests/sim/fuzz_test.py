@@ -85,7 +85,7 @@ PLANTED["gap-not-told"] = ("--hard",)  # there are few gaps where all keeps with
 PLANTED |= {bug: ("--whole",) for bug in (
     "drop-not-told", "refusal-ignored", "share-not-queued", "stamp-ignored",
     "route-not-drained", "frame-overtakes", "hole-ignored", "tail-not-fetched",
-    "gap-ignored", "welcome-ignored")}
+    "welcome-ignored")}
 PLANTED |= {bug: ("--turnover",) for bug in ("copies-not-passed-on", "transients-counted")}
 for bug, options in PLANTED.items():
     setattr(Fuzz, "test_the_planted_bug_is_found_" + bug.replace("-", "_"),

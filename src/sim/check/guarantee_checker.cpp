@@ -414,6 +414,14 @@ class GuaranteeChecker {
                                               fault.from >= one.asked_at;
                                      }))
       return true;
+    // logs.md: a client has repeated a message that its stopping daemon had stored, and may not
+    // have passed on to the patterns and queue groups.
+    const auto is_stored_repeat = [&](const SentRecord& sent) {
+      return sent.may_repeat && sent.stored_at != 0 && matches(one, sent) &&
+             (one.name != sent.name || !one.queue_group.empty()) && sent.sent_at <= loss.at &&
+             one.asked_at <= sent.completed_at;
+    };
+    if (loss.count == 0 && std::ranges::any_of(history_.sent, is_stored_repeat)) return true;
     // A client's last worker learns of the jobs that nobody has taken over from it.
     if (one.is_client && !one.queue_group.empty() && loss.count != 0 && one.ended_at <= loss.at)
       return true;

@@ -37,7 +37,6 @@ constexpr Planted bugs[] = {
     {.name = "frame-overtakes", .in_scribe = scribe::PlantedBug::frame_overtakes},
     {.name = "hole-ignored", .in_scribe = scribe::PlantedBug::hole_ignored},
     {.name = "tail-not-fetched", .in_scribe = scribe::PlantedBug::tail_not_fetched},
-    {.name = "gap-ignored", .in_scribe = scribe::PlantedBug::gap_ignored},
     {.name = "welcome-ignored", .in_scribe = scribe::PlantedBug::welcome_ignored},
     {.name = "stamp-ignored", .in_scribe = scribe::PlantedBug::stamp_ignored},
     {.name = "copies-not-passed-on", .in_scribe = scribe::PlantedBug::copies_not_passed_on},

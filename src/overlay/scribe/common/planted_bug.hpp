@@ -27,7 +27,6 @@ enum class PlantedBug {
   transients_counted = 16,    // transient peers count towards the copies of a state
   hole_ignored = 20,          // a member takes a batch although the one before it is missing
   tail_not_fetched = 21,      // a member ignores how far the root says that a stream has got
-  gap_ignored = 22,           // a member takes a ledger with a gap for complete
   welcome_ignored = 23,       // a member does not fetch what a direct path has sent without it
   stamp_ignored = 30,         // a pattern gets the restricted messages that share its tree
 };

@@ -348,7 +348,7 @@ void Receiver::judge(Group& group, const Id& id, const SurveyReply& reply) {
   const MonoTime needed_from =
       std::max({group.recovery.joined_at, warned_at, suspicion.began_at - config.retention});
   const bool has_gap = ledger.gap_age_ms && time_of(*ledger.gap_age_ms, now) > needed_from;
-  if (has_gap && planted_bug != PlantedBug::gap_ignored) warn(group, id, LossCause::root_change);
+  if (has_gap) warn(group, id, LossCause::root_change);
   if (!ledger.is_final || reply.number < suspicion.survey) return;
 
   // A root that began without the group's state may be beyond a partition, so the member goes on
