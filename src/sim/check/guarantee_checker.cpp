@@ -210,8 +210,11 @@ class GuaranteeChecker {
   bool is_told(const std::vector<LossRecord>& reports, const SubscriberRecord& one,
                const SentRecord& sent, bool lags) {
     return std::ranges::any_of(reports, [&](const LossRecord& report) {
+      // message.hpp: a gap has no known end if it spans a change of epoch, which a stop causes.
+      const bool spans_handover = report.first != 0 && report.cause == LossCause::slow_subscriber &&
+                                  has(FaultKind::stop, one.asked_at, report.at);
       return report.count == 0 && report.at >= sent.sent_at &&
-             (has_failure(sent.sent_at, lags ? report.at : due(sent)) ||
+             (has_failure(sent.sent_at, lags ? report.at : due(sent)) || spans_handover ||
               (report.cause == LossCause::not_subscribed && one.has_resumed));
     });
   }
