@@ -181,7 +181,7 @@ enum class SyncState : std::uint8_t {
 const char* to_string(SyncState state) noexcept;
 
 // Says whether a subscription with JoinOptions::last to a group with Retention::keep_last is
-// current. It is from `caught_up` until any other state.
+// current. It is current from the state `caught_up` until any other state arrives.
 struct Sync {
   SyncState state = SyncState::caught_up;
   friend bool operator==(const Sync&, const Sync&) = default;

@@ -18,7 +18,7 @@ constexpr std::uint64_t idle_ids_ms_max = 60'000;
 constexpr std::uint64_t idle_names_ms_max = 3'600'000;
 // For each transaction, so that indexing a long log delays its other calls only briefly.
 constexpr std::size_t indexed_pages_max = 128;
-// More than one transaction can append, so that the filling of a table comes to an end.
+// These pages exceed transaction_bytes_max, so that filling a table outpaces the appends.
 constexpr std::size_t applied_pages_max = 8;
 // A copy that does not fit would otherwise keep filling the disk.
 constexpr std::uint64_t renaming_pause_ms = 600'000;

@@ -9,7 +9,7 @@ from typing import Any, Optional
 
 from ._library import Handle, log
 from .errors import Closed, Code, Error, Timeout, error_for
-from .message import (CAUGHT_UP, END, MESSAGE, REMOVAL, RESET, SYNC, Message, events_in, text_at)
+from .message import CAUGHT_UP, END, MESSAGE, REMOVAL, RESET, SYNC, Message, events_in, text_at
 from .subscription import MEMORY, Subscription
 
 OnChange = Optional[Callable[[str, Optional[bytes]], object]]

@@ -74,6 +74,12 @@ class Embedded(Tables, ClusterCase):
         self.wait(lambda: table_of(reader) == {"f.a": "3"})
         self.assertEqual([each for each in reader.payloads() if each != "caught_up"], ["1", "3"])
 
+    def test_the_line_of_a_removal_differs_from_that_of_an_empty_message(self):
+        self.create("--keep-last")
+        self.plain.cli("publish", "f.a", "")
+        self.plain.cli("publish", "f.a", "--remove")
+        self.assertEqual(self.plain.cli("join", "g", "--from", 1, "--until-end"), "f.a\t\nf.a\n")
+
     def test_the_options_of_publish_need_a_log_and_a_single_message(self):
         Follower(self, self.plain, "live", "plain-name")
         for words in ["--remove"], ["x", "--if-position", 0]:

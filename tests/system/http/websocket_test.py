@@ -59,6 +59,19 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             f"{peer.url.replace('http', 'ws')}/v1/ws?access_token={TOKENS[token]}", ssl=peer.tls,
             max_size=None, max_queue=1, ping_interval=None)))
 
+    async def test_a_table_is_read_and_changed(self):
+        store = self.start("table", *GATEWAY)
+        writer, reader = await self.connect(store), await self.connect(store)
+        await writer.ok("create", group="t", mode="durable", subjects="t.>", keep_last=True)
+        await writer.ok("publish", group="t.a", payload="1", if_position=0)
+        refused = await writer.call("publish", group="t.a", payload="2", if_position=0)
+        self.assertEqual(refused["cause"], "wrong_last_position")
+        await reader.ok("subscribe", group="t", last=True)
+        self.assertEqual((await reader.next())["payload"], "1")
+        self.assertEqual((await reader.next())["event"], "caught_up")
+        await writer.ok("publish", group="t.a", payload="", remove=True)
+        self.assertTrue((await reader.next())["removed"])
+
     async def test_a_stopping_daemon_recalls_work_and_passes_on_what_is_unconfirmed(self):
         leaving = self.start("leaving", "--join", self.a.address)
         first, second = await self.connect(leaving), await self.connect(self.a)

@@ -310,8 +310,9 @@ void declare_join(Command& command) {
       "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
       "message yet\" (the event no_last) and waits for the first message.\n\n"
       "If the group has --keep-last, --last prints each name's last message, reports \"caught\n"
-      "up\" (the event caught_up), and prints the changes. A line without a tab is a removal.\n"
-      "With --until-end, it exits once it has caught up.\n\n"
+      "up\" (the event caught_up), and prints the changes. A removal is printed without a\n"
+      "message, and has \"removed\" in --json. With --until-end, it exits once it has caught "
+      "up.\n\n"
       "The exit status is 1 if messages were lost, or if --timeout expires before --count\n"
       "messages have arrived.");
 }
