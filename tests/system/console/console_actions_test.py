@@ -129,10 +129,8 @@ class Actions(BrowserCase):
         self.press("Edit…")
         self.submit("was saved", DisplayName=MARKUP)
         self.see(f"DisplayName{MARKUP}", "#settings")
-        expected = [["closed", "sqs", "has failed", "none"],
-                    ["admitted", "sqs", "confirmed", json.dumps({"kind": [MARKUP]})]]
-        until(lambda: [row[:4] for row in self.rows("#subscriptions")] == expected,
-              lambda: self.rows("#subscriptions"))
+        self.see("closedsqshas failed", "#subscriptions tr:first-child")
+        self.see(f"admittedsqsconfirmed{json.dumps({'kind': [MARKUP]})}", "#subscriptions")
 
         self.press("Edit… admitted")
         self.submit("was saved", FilterPolicy='{"a": {"b": [1]}}', FilterPolicyScope="MessageBody",

@@ -42,19 +42,23 @@ function deliveryView({ attributes }) {
     target && [', dead letters to ', link('queues', target, deadLetterName(attributes))]];
 }
 
-// The last error names only one endpoint, so after an error none is shown in green.
-function subscriptionsCard(topic, signal, lastError) {
+const STATE_TONES = { confirmed: 'good', pending: 'warn', 'has failed': 'bad' };
+
+function stateOf({ LastError, SubscriptionArn }) {
+  if (LastError) return 'has failed';
+  return SubscriptionArn.startsWith('arn:') ? 'confirmed' : 'pending';
+}
+
+function subscriptionsCard(topic, signal) {
   const [note, filter] = [div(''), filterInput('Filter subscriptions')];
-  const stateOf = (row) => (
-    lastError()?.startsWith(`${row.Endpoint}: `) ? 'has failed' : row.state);
   const table = dataTable({
-    id: 'subscriptions', filter,
-    trouble: (row) => ['confirmed', 'pending', 'has failed'].indexOf(stateOf(row)),
+    id: 'subscriptions', filter, key: (row) => row.arn,
+    trouble: (row) => Object.keys(STATE_TONES).indexOf(stateOf(row)),
     nothing: () => empty('No subscriptions', 'Messages published to this topic go nowhere.'),
     columns: [textColumn('Endpoint', (row) => row.label, endpointView),
       textColumn('Protocol', (row) => row.Protocol, (row) => badge(row.Protocol)),
-      textColumn('State', stateOf, (row) => badge(stateOf(row),
-        { confirmed: lastError() ? 'plain' : 'good', pending: 'warn' }[stateOf(row)] ?? 'bad')),
+      textColumn('State', stateOf, (row) => [badge(stateOf(row), STATE_TONES[stateOf(row)]),
+        row.LastError && muted(` ${row.LastError}`)]),
       textColumn('Filter', (row) => row.attributes?.FilterPolicy ?? '', filterView),
       textColumn('Delivery', (row) => row.attributes?.RawMessageDelivery ?? '', deliveryView),
       actionColumn((row) => [rowButton('Edit…', row.label, () => editSubscription(topic, row)),
@@ -63,12 +67,11 @@ function subscriptionsCard(topic, signal, lastError) {
   let known = new Map();
   const errors = poll(signal, 4000, async () => {
     const { items, complete } = await listAll('ListSubscriptionsByTopic', topic,
-      { TopicArn: topic.arn }, 'Subscriptions');
+      { TopicArn: topic.arn, ShowErrors: 'true' }, 'Subscriptions');
     const rows = items.map((item) => ({
       ...item,
       arn: item.PendingArn ?? item.SubscriptionArn,
       label: item.Protocol === 'sqs' ? parseArn(item.Endpoint).name : item.Endpoint,
-      state: item.SubscriptionArn.startsWith('arn:') ? 'confirmed' : 'pending',
     }));
     for (const row of rows) row.attributes = known.get(row.arn);
     table.show(rows);
@@ -131,9 +134,8 @@ export function topicPage({ name: arn, status, signal }) {
   const summary = html('div', { id: 'summary', class: 'stack' });
   const chart = chartCard('rates', 'Rates', TOPIC_RATES, rate);
   const [meter, readRates] = [rateMeter(), rateReader()];
-  let totals = {};
   const errors = poll(signal, 1000, async () => {
-    totals = admin ? await sns('GetTopicStats', topic, { TopicArn: arn })
+    const totals = admin ? await sns('GetTopicStats', topic, { TopicArn: arn })
       : (await readRates()).topics.find((other) => other.arn === arn) ?? {};
     const rateOf = meter(Object.entries(totals));
     update(summary, summaryView(totals));
@@ -141,8 +143,7 @@ export function topicPage({ name: arn, status, signal }) {
   });
   return [heading(topic.name, arn,
     admin && button('Delete…', () => deleteTopic(topic), { class: 'bad' })), errors, summary,
-  admin ? subscriptionsCard(topic, signal, () => totals.last_error)
-    : card('Subscriptions', needsRight('admin')),
+  admin ? subscriptionsCard(topic, signal) : card('Subscriptions', needsRight('admin')),
   admin ? div('columns', div('stack', chart.element, settingsCard(topic, signal)),
     publishCard(topic)) : chart.element,
   bridgesCard({ status, signal, target: arn })];

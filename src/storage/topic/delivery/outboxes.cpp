@@ -35,7 +35,7 @@ Outbox& Outboxes::open(std::uint64_t id) {
   const auto settle = [this, &subscription, dead_letters](const Delivery& delivery,
                                                           const Attempt& attempt) {
     if (attempt.verdict == Attempt::delivered)
-      topic_.count(dead_letters ? Count::dead_lettered : Count::delivered);
+      dead_letters ? topic_.count(Count::dead_lettered) : topic_.count_delivered(subscription, 1);
     else if (dead_letters)
       drop(subscription, delivery, "its dead-letter queue failed too: " + attempt.reason);
     else

@@ -172,8 +172,8 @@ void Round::send(const Subscription& subscription, Selection selection, const Jo
 
 void Round::settle(const Subscription& subscription, const Selection& selection,
                    const std::vector<Attempt>& attempts, Job& job) {
-  topic_.count(Count::delivered,
-               std::ranges::count(attempts, Attempt::delivered, &Attempt::verdict));
+  topic_.count_delivered(subscription,
+                         std::ranges::count(attempts, Attempt::delivered, &Attempt::verdict));
   for (std::size_t i = 0; i < attempts.size(); ++i) {
     if (attempts[i].verdict == Attempt::delivered) continue;
     job.stores = true;

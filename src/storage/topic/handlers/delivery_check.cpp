@@ -25,8 +25,7 @@ class DeliveryCheck : public std::enable_shared_from_this<DeliveryCheck> {
       is_failing = false;
       note(subscriptions_,
            fmt::format("a delivery from the topic {} to {} has failed: {}", topic.arn,
-                       without_password(failure->endpoint),
-                       failure->reason.empty() ? "it is unavailable" : failure->reason));
+                       without_password(failure->endpoint), failure->reason));
     }
   }
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text/excerpt.hpp"
 #include "storage/topic/handlers/endpoints.hpp"
 
 namespace canopy::topic {
@@ -14,6 +15,8 @@ namespace {
 // A subscription's key is its topic's ARN, a space and its number. An empty `owner` means anyone.
 void add_subscriptions(Page& page, const Topic& topic, const Request& request,
                        std::string_view owner) {
+  constexpr std::size_t error_bytes_max = 300;
+  const bool shows_errors = request.caller.local && request.parameters().flag("ShowErrors");
   std::uint64_t after = 0;
   if (const std::string& key = page.after(); key.starts_with(topic.arn + ' '))
     std::from_chars(key.data() + topic.arn.size() + 1, key.data() + key.size(), after, 16);
@@ -29,6 +32,8 @@ void add_subscriptions(Page& page, const Topic& topic, const Request& request,
                       {"Endpoint", without_password(subscription.endpoint)},
                       {"TopicArn", topic.arn}};
     if (is_pending && request.caller.local) item["PendingArn"] = subscription.arn;
+    if (const auto* failure = topic.failure_of(subscription); failure && shows_errors)
+      item["LastError"] = printable_excerpt(failure->reason, error_bytes_max);
     page.add(fmt::format("{} {:016x}", topic.arn, subscription.number), std::move(item));
   }
 }

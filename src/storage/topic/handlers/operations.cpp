@@ -30,8 +30,7 @@ json::object get_topic_stats(ActiveTopic& topic, const Request& request) {
   // Other callers may lack the right to list the endpoints.
   if (const auto& failure = topic.last_failure(); failure && request.caller.local) {
     stats["last_error"] = printable_excerpt(
-        fmt::format("{}: {}", without_password(failure->endpoint),
-                    failure->reason.empty() ? "it is unavailable" : failure->reason),
+        fmt::format("{}: {}", without_password(failure->endpoint), failure->reason),
         error_bytes_max);
     stats["last_error_at_ms"] = failure->time;
   }

@@ -58,11 +58,24 @@ const Subscription& Topic::store(Subscription subscription) {
 void Topic::erase(std::uint64_t subscription) {
   journal.erase(record_key(Table::subscription, {subscription}));
   subscriptions_.erase(subscription);
+  failing_.erase(subscription);
   filter_policies_.value().set(subscriptions_.filter_policies());
 }
 
 void Topic::note_failure(const Subscription& subscription, const std::string& reason) {
-  last_failure_ = Failure{subscription.endpoint, reason, host.now()};
+  last_failure_ =
+      Failure{subscription.endpoint, reason.empty() ? "it is unavailable" : reason, host.now()};
+  failing_[subscription.number] = *last_failure_;
+}
+
+void Topic::count_delivered(const Subscription& subscription, std::uint64_t amount) {
+  count(Count::delivered, amount);
+  if (amount != 0) failing_.erase(subscription.number);
+}
+
+const Topic::Failure* Topic::failure_of(const Subscription& subscription) const {
+  const auto found = failing_.find(subscription.number);
+  return found == failing_.end() ? nullptr : &found->second;
 }
 
 void Topic::count(Count what, std::uint64_t amount) {

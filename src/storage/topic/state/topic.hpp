@@ -2,6 +2,7 @@
 // and the caller commits.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
@@ -50,6 +51,9 @@ class Topic {
     queue::Millis time = 0;
   };
   void note_failure(const Subscription& subscription, const std::string& reason);
+  void count_delivered(const Subscription& subscription, std::uint64_t amount);
+  // Null unless a delivery to it has failed, and none has succeeded since.
+  const Failure* failure_of(const Subscription& subscription) const;
   // Counts a message that may not enter `place`. It is lost unless it has been there already.
   void count_stopped(std::string_view trail, const std::string& place);
   const std::optional<Failure>& last_failure() const noexcept { return last_failure_; }
@@ -72,6 +76,7 @@ class Topic {
   std::optional<Share> filter_policies_;
   std::array<std::uint64_t, count_names.size()> counts_{};
   std::optional<Failure> last_failure_;
+  std::map<std::uint64_t, Failure> failing_;  // by the subscription's number
 };
 
 }  // namespace canopy::topic
