@@ -35,6 +35,8 @@ struct GroupListOptions {
   std::string token = {};
   bool as_peer = true;      // entries of access lists that name this node count
   bool as_operator = true;  // it counts if this node is an operator
+  // Also lists the groups that nobody has created, which exist only while they are joined.
+  bool joined = false;
 };
 
 struct ListedLog {

@@ -95,6 +95,7 @@ void CensusTaker::list_groups(const GroupListOptions& options,
   if (options.after) request.set_after(durable::id_field(to_id(*options.after)));
   request.set_as_peer(options.as_peer);
   request.set_as_operator(options.as_operator);
+  request.set_joined(options.joined);
   take(std::move(call), done, to_group_list);
 }
 

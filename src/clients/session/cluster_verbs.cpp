@@ -86,6 +86,7 @@ VerbAction all_groups_verb(Fields& parameters) {
   options.prefix = parameters.text("prefix").value_or("");
   if (options.prefix.size() > group_prefix_bytes_max)
     parameters.refuse("prefix", "exceeds 255 bytes, the length of the longest name");
+  options.joined = parameters.flag("joined");
   if (const auto after = parameters.text("after")) {
     const auto id = after->size() == 2 * Id::byte_count ? Id::from_hex(*after) : std::nullopt;
     if (!id) parameters.refuse("after", "must be the value of `next` in the previous page");

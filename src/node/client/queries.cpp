@@ -259,6 +259,7 @@ void perform(Client& client, const detail::PurgeQuery& query, Done<PurgeResult> 
 void perform(Client& client, const GroupListOptions& query, Done<GroupList> done) {
   json::object page{{"all", true}};
   if (!query.prefix.empty()) page["prefix"] = query.prefix;
+  if (query.joined) page["joined"] = true;
   if (query.after) page["after"] = query.after->to_hex();
   call(client, {"groups", Effect::none, nullptr, query.token, page}, done,
        std::bind_front(group_list_in, client.uplink().cluster()));

@@ -15,6 +15,12 @@ constexpr std::size_t listed_log_bytes_max = std::size_t{512} << 10;
 // outlast the call.
 constexpr Duration scan_time_max = std::chrono::seconds(2);
 
+// A root keeps a group's state for a while after the last member has left.
+bool is_joined(const scribe::Scribe& scribe, const Id& group) {
+  const auto view = scribe.view(group);
+  return view && (view->member || !view->children.empty());
+}
+
 }  // namespace
 
 // One call of list(). It covers the group ids above `after`, up to and including `end`.
@@ -45,6 +51,7 @@ struct Inventory::Scan {
   std::optional<Id> peer = {};        // The caller, if it asks with the rights of its peer.
   std::optional<PublicKey> key = {};  // The key of the token that the caller has proven.
   bool is_operator = false;
+  bool lists_joined = false;
   std::vector<Reader> readers = {};  // A reader is removed at the end of its partition.
   std::multimap<Id, Listing::Log> logs = {};
   std::optional<Id> end = {};  // It is empty while the answer covers all remaining ids.
@@ -69,6 +76,7 @@ void Inventory::list(const PeerDescriptor& from, const Call& call, const OnAnswe
   const ListRequest& request = call.list();
   const auto scan = std::make_shared<Scan>(
       Scan{request.prefix(), id_in(request.after()), done, host_.env.now() + scan_time_max});
+  scan->lists_joined = request.joined();
   if (request.as_peer()) scan->peer = from.id;
   const wire::ProofRef proof = proof_of(call);
   if (proof &&
@@ -88,9 +96,11 @@ void Inventory::list(const PeerDescriptor& from, const Call& call, const OnAnswe
 void Inventory::add_definitions(Scan& scan) const {
   std::map<Id, const wire::GroupState*> first;
   host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
-    if (!(state.created || state.deleted()) || scribe::is_internal(state.name)) return;
+    if (scribe::is_internal(state.name)) return;
     if (state.group <= scan.after || !state.name.name.starts_with(scan.prefix)) return;
     if (scan.end && state.group > *scan.end) return;
+    const bool is_defined = state.created || state.deleted();
+    if (!is_defined && !(scan.lists_joined && is_joined(host_.scribe, state.group))) return;
     first.emplace(state.group, &state);
     if (first.size() <= listed_groups_max) return;
     first.erase(std::prev(first.end()));

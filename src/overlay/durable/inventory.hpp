@@ -1,5 +1,6 @@
 // One peer's part of the cluster's list of groups: the definitions that it holds as a root or
-// replica, and the logs in the partitions that it serves.
+// replica, and the logs in the partitions that it serves. On request, it adds the joined groups
+// that nobody has created, if it is their root.
 //
 // An answer covers a range of group ids, which begins after the caller's cursor. Logs are read from
 // storage each time, so a takeover or a migration leaves nothing stale.

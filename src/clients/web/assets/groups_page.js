@@ -51,8 +51,8 @@ const COLUMNS = [
 // If the cluster's list cannot be read, this daemon's own groups are still shown.
 async function listGroups(prefix) {
   const list = (query) => searchList('groups', query, prefix, (row) => row.group);
-  const [local, all] = await Promise.all([list({}), list({ all: true }).catch((error) => (
-    { groups: [], complete: true, error: error.message }))]);
+  const [local, all] = await Promise.all([list({}), list({ all: true, joined: true })
+    .catch((error) => ({ groups: [], complete: true, error: error.message }))]);
   const rows = new Map(all.groups.map((row) => [row.group, {
     ...row, ...(row.consumers && { ...worstLag(row.consumers), stored: storedCount(row) }),
   }]));
@@ -74,7 +74,8 @@ export function groupsPage({ status, signal }) {
   const filter = filterInput('Filter or open a group', { name: 'group', required: true });
   const table = dataTable({
     id: 'groups', columns: COLUMNS, trouble, filter,
-    nothing: () => empty('No groups here', 'A group exists once it is created or joined.'),
+    nothing: () => empty('No groups here',
+      'A group exists once it is created or joined. Patterns and queue groups are not listed.'),
   });
   const errors = poll(signal, paced(4000), async () => {
     const list = await listGroups(filter.value.trim());
@@ -91,8 +92,7 @@ export function groupsPage({ status, signal }) {
   });
   const open = form(() => { location.hash = pageUrl('groups', filter.value); },
     div('row', filter, button('Open', () => open.requestSubmit())));
-  const subtitle = 'The cluster’s busiest names, its created groups, and others whose tree '
-    + `includes ${status.name}`;
+  const subtitle = 'The cluster’s busiest names, and its created or joined groups';
   return [heading('Groups', subtitle, isAdmin(status)
     && button('Create group…', () => createGroup(), { class: 'solid good' })),
   errors, summary, trafficTables(signal), card('All groups', table.element, open)];
