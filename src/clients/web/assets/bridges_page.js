@@ -84,7 +84,7 @@ export function bridgesCard({ status, signal, group, groupToken, target, filter 
   const meter = rateMeter();
   const key = (bridge) => JSON.stringify([bridge.group, bridge.url, bridge.filter]);
   const table = dataTable({
-    id: 'bridges', columns: columns(status), trouble: bridgeTrouble, filter,
+    id: 'bridges', columns: columns(status), trouble: bridgeTrouble, filter, key,
     nothing: () => empty('No bridges', 'A bridge feeds a queue or a topic from a group.'),
   });
   const errors = poll(signal, 2000, async () => {

@@ -49,7 +49,7 @@ export function clientsPage({ status, signal }) {
   const subtitle = html('span', {}, `Connected to ${status.name}`);
   const [meterIn, meterOut] = [rateMeter(), rateMeter()];
   const table = dataTable({
-    id: 'clients', columns: COLUMNS, filter, trouble: isBehind,
+    id: 'clients', columns: COLUMNS, filter, trouble: isBehind, key: (client) => client.id,
     nothing: () => empty('No clients here', 'Single HTTP requests and AWS clients are not listed.'),
   });
   const errors = poll(signal, 1000, async () => {

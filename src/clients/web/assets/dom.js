@@ -25,10 +25,13 @@ export function svg(tag, attributes = {}, ...children) {
 
 export const div = (classes, ...children) => html('div', { class: classes }, children);
 
+// Returns the node that stands in the place of `node` afterwards.
 function patch(node, wanted) {
   if (node.nodeName !== wanted.nodeName) {
     node.replaceWith(wanted);
-  } else if (node instanceof Text) {
+    return wanted;
+  }
+  if (node instanceof Text) {
     if (node.data !== wanted.data) node.data = wanted.data;
   } else {
     for (const name of node.getAttributeNames()) {
@@ -40,12 +43,26 @@ function patch(node, wanted) {
     node.onclick = wanted.onclick;
     update(node, [...wanted.childNodes]);
   }
+  return node;
 }
 
-// Changes only what differs, so that a refresh keeps the focus, selection and scroll position.
+const keyOf = (node) => node.dataset?.key;
+
+// Changes only what differs, so that a refresh keeps the focus, selection and scroll position. An
+// element with a `data-key` is only ever reused for the same key, and moves with it.
 export function update(parent, ...children) {
-  const present = [...parent.childNodes];
-  const wanted = toNodes(children);
-  wanted.forEach((node, i) => (present[i] ? patch(present[i], node) : parent.append(node)));
-  present.slice(wanted.length).forEach((node) => node.remove());
+  const focused = document.activeElement;
+  const unused = Map.groupBy(parent.childNodes, keyOf);
+  const nodes = toNodes(children).map((wanted) => {
+    const present = unused.get(keyOf(wanted))?.shift();
+    return present ? patch(present, wanted) : wanted;
+  });
+  for (const node of [...unused.values()].flat()) node.remove();
+  let next = parent.firstChild;
+  for (const node of nodes) {
+    if (node === next) next = node.nextSibling;
+    else parent.insertBefore(node, next);
+  }
+  // Moving an element takes the focus away from it.
+  if (focused !== document.activeElement) focused?.focus({ preventScroll: true });
 }

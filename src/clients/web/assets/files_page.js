@@ -30,7 +30,7 @@ const COLUMNS = [
 export function filesPage({ status, signal }) {
   const [filter, meter] = [filterInput('Filter transfers'), rateMeter()];
   const table = dataTable({
-    id: 'transfers', columns: COLUMNS, filter, trouble: isActive,
+    id: 'transfers', columns: COLUMNS, filter, trouble: isActive, key: keyOf,
     nothing: () => empty('No transfers here', 'Start one with canopy file send GROUP PATH.'),
   });
   const errors = poll(signal, 1000, async () => {

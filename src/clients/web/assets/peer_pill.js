@@ -38,7 +38,7 @@ export function pillWidth(nodes, planned) {
 export function peerPill(nodes, node, [x, y], { width, height, planned, tabindex }) {
   const { tone, remark } = condition(node, planned);
   const transform = `translate(${x} ${y})`;
-  return svg('g', { class: tone, transform, 'data-peer': node.name, tabindex },
+  return svg('g', { class: tone, transform, 'data-peer': node.name, 'data-key': node.id, tabindex },
     svg('title', {}, description(nodes, node, planned)),
     svg('rect', { class: 'pill', y: -height / 2, width, height, rx: height / 2 }),
     svg('circle', { class: node.member ? 'dot' : 'dot hollow', cx: 13, r: node.member ? 6 : 4 }),

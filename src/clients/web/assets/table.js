@@ -33,9 +33,11 @@ export function filterInput(label, attributes) {
 }
 
 // Until the user chooses a column, the rows with the highest `trouble` come first. `nothing`
-// returns what stands in for a table without rows. `filter` is an input element.
-export function dataTable({ id, columns: given, trouble = () => 0, nothing, filter }) {
+// returns what stands in for a table without rows. `filter` is an input element. `key`
+// identifies a row across refreshes, and is needed unless the first column does that.
+export function dataTable({ id, columns: given, trouble = () => 0, nothing, filter, key }) {
   const columns = given.filter(Boolean);
+  const keyOf = key ?? columns[0].value;
   const element = loading(id);
   let [rows, shown, page] = [null, [], 0];
   let order = null; // { column, sign }
@@ -89,7 +91,7 @@ export function dataTable({ id, columns: given, trouble = () => 0, nothing, filt
       html('td', { class: kind, 'data-title': title }, cell(row))));
     update(element, div('table', html('table', {},
       html('thead', {}, html('tr', {}, columns.map(header))),
-      html('tbody', {}, shown.map((row) => html('tr', {}, cells(row)))))),
+      html('tbody', {}, shown.map((row) => html('tr', { 'data-key': keyOf(row) }, cells(row)))))),
     all.length > PAGE_ROWS && pager(all.length));
   }
 

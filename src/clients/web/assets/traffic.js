@@ -92,7 +92,10 @@ export function trafficTables(signal) {
     id: 'busiest', columns: NAME_COLUMNS, trouble: (row) => row.messages_per_s,
     nothing: () => empty('Nothing was published', 'Names appear here while they have traffic.'),
   });
-  const slow = dataTable({ id: 'slow', columns: SLOW_COLUMNS, trouble: severity });
+  const slow = dataTable({
+    id: 'slow', columns: SLOW_COLUMNS, trouble: severity,
+    key: (row) => JSON.stringify([row.subscriber, row.peer, row.group]),
+  });
   const slowCard = html('div', { hidden: true }, card('Slow subscribers', slow.element));
   const errors = watchTraffic(signal, (traffic) => {
     update(doubts, incompleteNotice(traffic));
