@@ -15,15 +15,16 @@ import { ringPage } from './ring_page.js';
 import { storagePage } from './storage_page.js';
 import { topicPage } from './topic_page.js';
 import { topicsPage } from './topics_page.js';
-import { badge, card, empty, heading, muted, noteLinks, notice } from './widgets.js';
+import { badge, card, empty, heading, isAdmin, muted, noteLinks, notice } from './widgets.js';
 
+// `changes` says what the section's controls do. They are shown only with the admin right.
 const SECTIONS = new Map([
   ['overview', { list: overviewPage }],
-  ['ring', { list: ringPage }],
-  ['groups', { list: groupsPage, item: groupPage }],
-  ['queues', { list: queuesPage, item: queuePage, needsGateway: true }],
-  ['topics', { list: topicsPage, item: topicPage, needsGateway: true }],
-  ['bridges', { list: bridgesPage, needsGateway: true }],
+  ['ring', { list: ringPage, changes: 'forget failed peers' }],
+  ['groups', { list: groupsPage, item: groupPage, changes: 'manage groups and consumers' }],
+  ['queues', { list: queuesPage, item: queuePage, needsGateway: true, changes: 'manage queues' }],
+  ['topics', { list: topicsPage, item: topicPage, needsGateway: true, changes: 'manage topics' }],
+  ['bridges', { list: bridgesPage, needsGateway: true, changes: 'add or remove bridges' }],
   ['files', { list: filesPage }],
   ['clients', { list: clientsPage }],
   ['storage', { list: storagePage, needsGateway: true }],
@@ -50,6 +51,12 @@ function gatewayAdvice(section) {
     ['Open the console of a daemon that runs with --gateway.', others]))];
 }
 
+function rightsNotice(changes) {
+  const limit = status.rights.includes('publish') ? 'You may look and publish' : 'Read-only';
+  return html('div', { id: 'rights' },
+    notice(`${limit}. To ${changes}, sign in with a token that has the admin right.`, 'info'));
+}
+
 function renderPage(section, encodedName, signal) {
   const pages = SECTIONS.get(section);
   const render = encodedName ? pages?.item : pages?.list;
@@ -57,7 +64,8 @@ function renderPage(section, encodedName, signal) {
   if (pages.needsGateway && !status.gateway) return gatewayAdvice(section);
   // Unlike decodeURIComponent, this tolerates a stray percent sign.
   const name = new URLSearchParams(`name=${encodedName}`).get('name');
-  return render({ name, status, signal });
+  const [title, ...content] = render({ name, status, signal });
+  return [title, pages.changes && !isAdmin(status) && rightsNotice(pages.changes), ...content];
 }
 
 function navigate() {

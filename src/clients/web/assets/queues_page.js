@@ -28,9 +28,10 @@ export function queuesPage({ status, signal }) {
   const [summary, filter] = [div('stack'), filterInput('Filter queues')];
   const readRates = rateReader();
   const table = dataTable({
-    id: 'queues', filter,
+    id: 'queues', filter, key: (queue) => queue.arn,
     trouble: (queue) => queue.dead ?? 0,
-    nothing: () => empty('No queues', 'Create one here, with an AWS SDK, or with canopy queue.'),
+    nothing: () => empty('No queues',
+      isAdmin(status) && 'Create one here, with an AWS SDK, or with canopy queue.'),
     columns: [
       textColumn('Queue', (queue) => queue.name, (queue) => [link('queues', queue.arn, queue.name),
         'dead' in queue && badge('dead letters', queue.dead ? 'bad' : 'plain')]),
