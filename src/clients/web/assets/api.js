@@ -3,6 +3,7 @@ import { sentence } from './format.js';
 
 const TIMEOUT_MS = 35000;
 const READING_ACTION = /^gateway\/(SNS\.)?(Get|List)/;
+const BASE64URL = { '+': '-', '/': '_', '=': '' };
 const TOKEN_ADVICE = 'give a listed token in the Canopy-Group-Token header or as group_token';
 
 // The token lasts as long as the browser tab.
@@ -17,14 +18,16 @@ function withQuery(path, query) {
   return given.length ? `${path}?${new URLSearchParams(given)}` : path;
 }
 
+export const problemText = (message) => (
+  sentence(message.replace(TOKEN_ADVICE, 'enter a group token that it lists')));
+
 export async function open(path, options = {}) {
-  const { query = {}, body, groupToken, signal, headers = {} } = options;
+  const { query = {}, body, groupToken, signal } = options;
   const request = new Request(`v1/${withQuery(path, query)}`, {
     method: options.method ?? (body ? 'POST' : 'GET'),
     body: body && JSON.stringify(body),
     signal,
     headers: {
-      ...headers,
       ...(token.get() && { Authorization: `Bearer ${token.get()}` }),
       ...(groupToken && { 'Canopy-Group-Token': groupToken }),
     },
@@ -35,10 +38,17 @@ export async function open(path, options = {}) {
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
-  const message = (problem.message || `The request failed with status ${response.status}.`)
-    .replace(TOKEN_ADVICE, 'enter a group token that it lists');
-  throw Object.assign(new Error(sentence(message)),
+  const message = problem.message || `The request failed with status ${response.status}.`;
+  throw Object.assign(new Error(problemText(message)),
     { status: response.status, code: problem.error });
+}
+
+// The token goes as a subprotocol, which unlike a URL does not end up in a proxy's log.
+export function openSocket() {
+  const url = new URL('v1/ws', location.href);
+  url.protocol = url.protocol.replace('http', 'ws');
+  const bearer = btoa(token.get() ?? '').replace(/[+/=]/g, (sign) => BASE64URL[sign]);
+  return new WebSocket(url, ['canopy', `bearer.${bearer}`]);
 }
 
 const reads = new Set();

@@ -11,6 +11,7 @@
 #include "clients/session/verbs.hpp"
 #include "clients/web/pubsub/commands.hpp"
 #include "clients/web/pubsub/event_stream.hpp"
+#include "clients/web/transport/websocket.hpp"
 #include "io/http/http_text.hpp"
 #include "io/http/percent.hpp"
 #include "io/log.hpp"
@@ -137,7 +138,7 @@ std::string bearer_token(const gateway::Request& request, RouteKind kind) {
   if (gateway::equal_ignoring_case(header.substr(0, scheme.size()), scheme))
     return std::string(gateway::trim_header_space(header.substr(scheme.size())));
   if (kind != RouteKind::stream) return {};
-  return gateway::form_parameter(request.query(), "access_token").value_or("");
+  return gateway::form_parameter(request.query(), "access_token").value_or(offered_token(request));
 }
 
 bool accepts_method(const HttpRoute& route, std::string_view method) {

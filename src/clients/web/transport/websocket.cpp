@@ -7,6 +7,7 @@
 #include <boost/beast/websocket/stream.hpp>
 #include <fmt/format.h>
 
+#include "base/base64.hpp"
 #include "io/http/burst_executor.hpp"
 
 namespace canopy::clients::web {
@@ -121,6 +122,11 @@ class BeastReader final : public WebSocketReader, public std::enable_shared_from
   bool handshake(const gateway::Request& request) {
     beast::http::request<beast::http::empty_body> upgrade(beast::http::verb::get, "/", 11);
     for (const gateway::Field& field : request.fields) upgrade.insert(field.name, field.value);
+    // A browser drops the connection unless the server selects one of the offered subprotocols.
+    if (beast::http::token_list(request.field("sec-websocket-protocol")).exists("canopy"))
+      stream_.set_option(beast::websocket::stream_base::decorator([](auto& response) {
+        response.set(beast::http::field::sec_websocket_protocol, "canopy");
+      }));
     error_code error;
     stream_.accept(upgrade, error);
     return !error;
@@ -196,6 +202,14 @@ void close_websocket(Connection& connection, CloseCode code, std::string_view re
   body += reason;
   connection.write(frame_header(Opcode::close, body.size()) + body);
   connection.finish();
+}
+
+std::string offered_token(const gateway::Request& request) {
+  constexpr std::string_view prefix = "bearer.";
+  for (const std::string_view offer :
+       beast::http::token_list(request.field("sec-websocket-protocol")))
+    if (offer.starts_with(prefix)) return from_base64url(offer.substr(prefix.size())).value_or("");
+  return {};
 }
 
 std::shared_ptr<WebSocketReader> WebSocketReader::accept(

@@ -27,6 +27,10 @@ std::string frame_header(Opcode opcode, std::size_t size);
 // Sends a close frame and finishes the connection. The reason has at most 123 bytes.
 void close_websocket(Connection& connection, CloseCode code, std::string_view reason);
 
+// A browser cannot add headers to a handshake, and proxies log URLs. So a page offers the two
+// subprotocols "canopy" and "bearer.TOKEN", with the token in Base64url. Empty without a token.
+std::string offered_token(const gateway::Request& request);
+
 class WebSocketReader {
  public:
   using Handler = std::function<void(std::string_view message, bool binary)>;
