@@ -14,6 +14,7 @@
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/field_options.hpp"
 #include "clients/session/id_text.hpp"
+#include "clients/session/list_safeguards.hpp"
 #include "node/convert/replay_text.hpp"
 
 namespace canopy::clients {
@@ -38,7 +39,10 @@ json::object with_warning_text(json::object result, std::string warnings) {
 }
 
 // The form token:FILE is left out, because it would read the daemon's files and environment.
-GrantChanges read_grants(Fields& fields, std::string& warnings) {
+GrantChanges read_grants(Fields& fields, ListSafeguards& safeguards, std::string& warnings) {
+  safeguards.token_manages = fields.flag("token_manages");
+  safeguards.keep_manage = fields.flag("keep_manage");
+  safeguards.check_peers = fields.flag("check_peers");
   GrantChanges changes;
   for (const auto& [name, member] : grant_fields) {
     const auto text = fields.text(name);
@@ -52,6 +56,7 @@ GrantChanges read_grants(Fields& fields, std::string& warnings) {
         fields.refuse(name, "must be anyone, nobody, or a list of peer:NAME, id:HEX and key:HEX");
       if (const std::string problem = add_to(grant, entry); !problem.empty())
         fields.refuse(name, "is invalid: " + problem);
+      for (const Key& peer : grant.peers) safeguards.peer_entries.try_emplace(peer, entry);
     }
     add_warning(warnings, principals_warning(*text));
     if (member == &AccessList::manage && *text == "nobody" && !fields.contains("version"))
@@ -137,19 +142,25 @@ VerbAction create_verb(Fields& parameters) {
   CreateOptions options = read_create(source).options;
   add_listed_subjects(parameters, options.subjects);
   std::string warnings = subjects_warning(options.subjects);
-  const GrantChanges grants = read_grants(parameters, warnings);
+  ListSafeguards safeguards;
+  const GrantChanges grants = read_grants(parameters, safeguards, warnings);
   for (const auto& [member, grant] : grants) options.access.*member = grant;
   if (!grants.empty()) options.own_settings.emplace_back("access");
   const auto describe = [warnings](const CreateResult& created) {
     return with_warning_text(describe_creation(created), warnings);
   };
-  return [options, describe](const VerbCall& call) mutable {
+  return [options, safeguards, describe](const VerbCall& call) {
     call.permissions.require_settings(call.group, options);
-    options.token = call.token;
-    call.hub.node.async_create(
-        call.group, options, [done = call.done, describe](error_code error, const auto& created) {
-          done(error ? creation_failure(error, created.mode) : Result{describe(created)});
-        });
+    safeguards.apply(call, std::nullopt, options.access, [=](const AccessList& checked) {
+      CreateOptions settings = options;
+      settings.access = checked;
+      settings.token = call.token;
+      call.hub.node.async_create(
+          call.group, settings,
+          [done = call.done, describe](error_code error, const auto& created) {
+            done(error ? creation_failure(error, created.mode) : Result{describe(created)});
+          });
+    });
   };
 }
 
@@ -193,8 +204,9 @@ VerbAction access_verb(Fields& /*parameters*/) {
 // The client's right is checked against the very list that the change is based on.
 VerbAction set_access_verb(Fields& parameters) {
   std::string warnings;
-  const GrantChanges changes = read_grants(parameters, warnings);
-  if (changes.empty())
+  ListSafeguards safeguards;
+  const GrantChanges changes = read_grants(parameters, safeguards, warnings);
+  if (changes.empty() && !safeguards.token_manages)
     throw InvalidRequest("give at least one of the parameters publish, join and manage");
   std::optional<std::uint64_t> version;
   if (const auto text = parameters.text("version")) {
@@ -204,7 +216,7 @@ VerbAction set_access_verb(Fields& parameters) {
   const auto describe = [warnings](const GroupDefinition& group) {
     return with_warning_text(describe_access(group), warnings);
   };
-  return [changes, version, describe](VerbCall call) {
+  return [changes, version, safeguards, describe](VerbCall call) {
     CreateOptions settings;
     for (const auto& [member, grant] : changes) settings.access.*member = grant;
     call.permissions.require_settings(call.group, settings);
@@ -217,8 +229,10 @@ VerbAction set_access_verb(Fields& parameters) {
         error = errc::conflict;
       if (error) return call.done(failure(error));
       for (const auto& [member, grant] : changes) list.*member = grant;
-      call.hub.node.async_set_access(call.group, group.access_version, list, call.token,
-                                     call.answer(describe));
+      safeguards.apply(call, list_of(group), list, [=](const AccessList& checked) {
+        call.hub.node.async_set_access(call.group, group.access_version, checked, call.token,
+                                       call.answer(describe));
+      });
     });
   };
 }

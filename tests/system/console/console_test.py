@@ -92,7 +92,7 @@ class Console(BrowserCase):
         before = managers()
         self.press("Access…")
         self.assertEqual(until(lambda: self.select("dialog [name=manage]", "e.value")), [printed])
-        self.submit("was changed", manage=f"{printed}, id:{'0' * 40}")
+        self.submit("was changed", manage=f"{printed}, id:{'0' * 40}", absent=True)
         self.assertEqual(managers(), {*before, f"id:{'0' * 40}"})
 
         # A daemon that starts later has never met the creator.

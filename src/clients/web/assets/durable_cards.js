@@ -51,14 +51,16 @@ export function durableCards(group, admin, signal) {
         rowButton('Move…', name, () => moveConsumer(group, name)),
         rowButton('Forget…', name, () => forgetConsumer(group, name), 'bad')])],
   });
+  let stored = null;
   function show(history) {
     element.hidden = !history;
     if (!history) return update(summary);
-    if (!element.firstChild) {
+    if (!stored) {
+      stored = browseCard(group, history, signal);
       element.append(card('Consumers', table.element,
-        admin && button('Add consumer…', () => moveConsumer(group))),
-      browseCard(group, history.subjects.length > 0, signal));
+        admin && button('Add consumer…', () => moveConsumer(group))), stored.element);
     }
+    stored.show(history);
     const consumers = Object.entries(history.lag).map(([name, lag]) => ({
       name, ...lag, position: history.consumers[name],
       share: 1 - lag.behind / (storedCount(history) || 1),

@@ -33,11 +33,11 @@ function exactly(value, units) {
   return value ? `${value / size}${unit}` : '0';
 }
 
-// Both have the form that the daemon reads.
+// Both have a form that the dialogs accept.
 export const exactAge = (ms) => exactly(ms,
   [[86400e3, 'd'], [3600e3, 'h'], [60e3, 'min'], [1000, 's'], [1, 'ms']]);
 export const exactSize = (size) => exactly(size,
-  [[2 ** 30, 'GiB'], [2 ** 20, 'MiB'], [2 ** 10, 'KiB'], [1, '']]);
+  [[2 ** 30, 'GiB'], [2 ** 20, 'MiB'], [2 ** 10, 'KiB'], [1, 'B']]);
 
 export const period = (ms) => (ms ? exactAge(ms).replace(/\d+/, '$& ') : '0 s');
 

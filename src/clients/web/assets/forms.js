@@ -2,7 +2,7 @@
 //
 // An action gets the fields' values. It returns a message for the user, or throws an error.
 import { div, html, update } from './dom.js';
-import { notice, refreshNow } from './widgets.js';
+import { noteChange, notice } from './widgets.js';
 
 const TOAST_MS = 8000;
 
@@ -129,7 +129,7 @@ export function openDialog({ title, text, fields = [], verb, dangerous = false, 
     const outcome = await action(values);
     dialog.close();
     if (outcome) toast(outcome);
-    refreshNow();
+    noteChange();
   };
   const cancel = html('button',
     { type: 'button', autofocus: dangerous, onclick: () => dialog.close() }, 'Cancel');

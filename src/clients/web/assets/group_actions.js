@@ -1,12 +1,17 @@
-// The dialogs that create, change and delete a group. `group` is { name, token() }.
+// The dialogs that create, change and delete a group. `group` is { name, token(), useToken() }.
 import { call, changeGroup, groupPath, open, readEvents } from './api.js';
 import { exactAge, exactSize, plural } from './format.js';
-import { changed, input, more, onlyFor, openDialog, pair, select, toast } from './forms.js';
+import {
+  changed, checkbox, input, more, onlyFor, openDialog, pair, select, toast,
+} from './forms.js';
 import { learnPeerNames, withPeerNames } from './peer_names.js';
+import { typedAge, typedPlace, typedSize } from './typed_values.js';
 import { pageUrl } from './widgets.js';
 
 const GRANTS = { publish: 'Who may publish', join: 'Who may subscribe', manage: 'Who may manage' };
 const GRANT_FORMS = 'Each is anyone, nobody, or a list of peer:NAME, id:HEX and key:HEX.';
+const TOKEN_USE = 'The console needs one to manage a restricted group. The command canopy token '
+  + 'makes one.';
 
 export const START_FORMS = 'earliest, a position, a time such as 2030-01-31T12:00Z, or an age such '
   + 'as 15min';
@@ -24,7 +29,30 @@ function retentionFields({ max_age: age, max_size: size }) {
       { value: size, required: true, hint: 'Such as 500MiB, or 0 for no limit' }));
 }
 
-export function createGroup(name = '') {
+function retentionQuery({ max_age: age, max_size: size }) {
+  return { max_age: age && typedAge(age), max_size: size && typedSize(size) };
+}
+
+function safeguardFields(token, hint) {
+  return [input('Group token', 'token', { type: 'password', value: token, hint }),
+    checkbox('Add this token to the managers', 'manages', false),
+    checkbox('Accept peers that are not in the ring now', 'absent', false)];
+}
+
+// The daemon then refuses a mistyped peer, and any list that the user could not change again.
+const safeguards = (manages, absent) => (
+  { keep_manage: true, token_manages: manages === 'true', check_peers: absent !== 'true' });
+
+let creator = null; // { name, token } on the way from the dialog to the new group's page
+
+export function takeCreatorToken(name) {
+  const token = creator?.name === name ? creator.token : '';
+  creator = null;
+  return token;
+}
+
+// On the group's own page, `useToken` takes the token that the user has entered.
+export function createGroup(name = '', useToken = undefined) {
   const mode = select('Mode', 'mode', {
     'best-effort': 'Best effort', ordered: 'Ordered', durable: 'Durable',
   }, { hint: 'It cannot be changed later.' });
@@ -37,11 +65,13 @@ export function createGroup(name = '') {
       more('Access list', Object.entries(GRANTS).map(([grant, label]) => input(label, grant,
         grant === 'manage' ? { placeholder: 'this daemon', hint: GRANT_FORMS }
           : { placeholder: 'anyone' })),
-      input('Group token', 'token',
-        { type: 'password', hint: 'For subjects that are restricted' }))],
+      safeguardFields('', `${TOKEN_USE} A log also needs one for restricted subjects.`))],
     verb: 'Create',
-    async action({ name: chosen, token, ...query }) {
+    async action({ name: chosen, token, manages, absent, ...values }) {
+      const query = { ...values, ...retentionQuery(values), ...safeguards(manages, absent) };
       const { existed, warning } = await changeGroup(chosen, 'create', query, token.trim());
+      if (chosen !== name) creator = { name: chosen, token };
+      else if (token) useToken(token);
       location.hash = pageUrl('groups', chosen);
       if (existed || warning) toast(`${chosen}: ${warning ?? 'the group already exists'}.`, 'warn');
       return !existed && `The group ${chosen} was created.`;
@@ -59,14 +89,17 @@ export async function editAccess(group) {
     Object.keys(GRANTS).map((grant) => [grant, withPeerNames(access[grant], fitsInList)]));
   openDialog({
     title: `Access to ${group.name}`,
-    text: `${GRANT_FORMS} For a restricted group, the console needs a token that the list names.`,
-    fields: Object.entries(GRANTS).map(([grant, label]) => (
+    text: GRANT_FORMS,
+    fields: [Object.entries(GRANTS).map(([grant, label]) => (
       input(label, grant, { value: before[grant], required: true }))),
+    safeguardFields(group.token(), TOKEN_USE)],
     verb: 'Save',
-    async action(values) {
+    async action({ token, manages, absent, ...values }) {
       const changes = changed(values, before);
-      if (!Object.keys(changes).length) return 'Nothing was changed.';
-      const { warning } = await change(group, 'set-access', changes);
+      if (!Object.keys(changes).length && manages !== 'true') return 'Nothing was changed.';
+      const { warning } = await changeGroup(group.name, 'set-access',
+        { ...changes, ...safeguards(manages, absent) }, token.trim());
+      group.useToken(token);
       if (warning) toast(`${group.name}: ${warning}.`, 'warn');
       return 'The access list was changed.';
     },
@@ -84,7 +117,7 @@ export async function editRetention(group) {
     async action(values) {
       const changes = changed(values, before);
       if (!Object.keys(changes).length) return 'Nothing was changed.';
-      await change(group, 'set-retention', changes);
+      await change(group, 'set-retention', retentionQuery(changes));
       return 'The retention was changed.';
     },
   });
@@ -95,11 +128,12 @@ export function purgeGroup(group) {
     title: `Purge ${group.name}?`,
     text: 'Stored messages are removed, whether or not they have been read. This cannot be undone.',
     fields: input('Only those before', 'before',
-      { placeholder: 'all messages', hint: 'A position, a time, or an age such as 7d' }),
+      { placeholder: 'all messages',
+        hint: 'A position such as #15, a time, or an age such as 7d' }),
     verb: 'Purge',
     dangerous: true,
     async action({ before }) {
-      const { removed } = await change(group, 'purge', { before });
+      const { removed } = await change(group, 'purge', { before: typedPlace(before) });
       return `Removed ${plural(removed, 'message')}.`;
     },
   });
@@ -147,7 +181,7 @@ export function moveConsumer(group, name) {
       if (!name && Object.hasOwn((await readGroup(group, 'history')).consumers, consumer)) {
         throw new Error('A consumer of this name exists.');
       }
-      const position = await positionBefore(group, from.trim());
+      const position = await positionBefore(group, typedPlace(from));
       await change(group, 'commit', { consumer, position });
       return `The position of ${consumer} was stored.`;
     },

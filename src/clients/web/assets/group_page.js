@@ -7,15 +7,15 @@ import { durableCards, retentionText } from './durable_cards.js';
 import { count, plural, rate } from './format.js';
 import { button, form, parsePairs, select, submit, textarea } from './forms.js';
 import {
-  createGroup, deleteGroup, editAccess, editRetention, purgeGroup, readGroup,
+  createGroup, deleteGroup, editAccess, editRetention, purgeGroup, readGroup, takeCreatorToken,
 } from './group_actions.js';
 import { learnPeerNames, withPeerNames } from './peer_names.js';
 import { dataTable, textColumn } from './table.js';
 import { tailCard } from './tail.js';
 import { treeCard } from './tree_card.js';
 import {
-  badge, card, code, empty, facts, heading, isAdmin, loading, needsRight, paced, poll, refreshNow,
-  stats,
+  badge, card, code, empty, facts, heading, isAdmin, loading, needsRight, noteChange, paced, poll,
+  refreshNow, stats,
 } from './widgets.js';
 
 function publishForm(group) {
@@ -27,7 +27,7 @@ function publishForm(group) {
       groupToken: group.token(),
     });
     if (result.discarded) throw new Error('Not published: the group has no subscribers.');
-    refreshNow();
+    noteChange();
     const place = result.position ? ` at #${count(result.position)}` : '';
     if (ack !== 'members') return `Published${place}.`;
     const doubt = result.complete ? '' : ' Others may have missed it.';
@@ -81,10 +81,12 @@ function readIfAllowed(group, verb) {
 export function groupPage({ name, status, signal }) {
   const admin = isAdmin(status);
   const tokenInput = html('input', {
-    type: 'password', placeholder: 'Group token, if needed', 'aria-label': 'Group token',
-    autocomplete: 'new-password', onchange: refreshNow,
+    value: takeCreatorToken(name), type: 'password', placeholder: 'Group token, if needed',
+    'aria-label': 'Group token', autocomplete: 'new-password', onchange: refreshNow,
   });
-  const group = { name, token: () => tokenInput.value.trim() };
+  const group = {
+    name, token: () => tokenInput.value.trim(), useToken: (token) => { tokenInput.value = token; },
+  };
   const [summary, subtitle, settings] = [div(''), html('span', {}, 'Group'), loading('settings')];
   const [drawing, slowCard] = [treeCard(), slowConsumerCard()];
   const durable = durableCards(group, admin, signal);
@@ -93,7 +95,7 @@ export function groupPage({ name, status, signal }) {
   const action = (text, handler, tone) => (
     button(text, () => handler(group), { class: tone, hidden: true }));
   const buttons = {
-    create: action('Create…', () => createGroup(name)),
+    create: action('Create…', () => createGroup(name, group.useToken)),
     access: action('Access…', editAccess),
     retention: action('Retention…', editRetention),
     purge: action('Purge…', purgeGroup, 'bad'),

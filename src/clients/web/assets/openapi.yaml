@@ -192,6 +192,21 @@ paths:
           schema: {type: string}
         - &joinGrant {name: join, in: query, description: Like publish., schema: {type: string}}
         - &manageGrant {name: manage, in: query, description: Like publish., schema: {type: string}}
+        - &tokenManages
+          name: token_manages
+          in: query
+          description: Adds the caller's group token to `manage`.
+          schema: {type: boolean}
+        - &keepManage
+          name: keep_manage
+          in: query
+          description: Fails with `locked_out` if the caller could not manage the group afterwards.
+          schema: {type: boolean}
+        - &checkPeers
+          name: check_peers
+          in: query
+          description: Fails with `no_such_peer` if a newly listed peer is not in the ring.
+          schema: {type: boolean}
       responses:
         "200":
           description: >-
@@ -250,6 +265,9 @@ paths:
         - *publishGrant
         - *joinGrant
         - *manageGrant
+        - *tokenManages
+        - *keepManage
+        - *checkPeers
         - name: version
           in: query
           description: >-
@@ -437,7 +455,9 @@ paths:
     get:
       operationId: openWebSocket
       summary: Open a WebSocket
-      description: Any valid token may connect. Each command needs its own right.
+      description: >-
+        Any valid token may connect. Each command needs its own right. A browser can give its token
+        by offering the subprotocols `canopy` and `bearer.TOKEN`, with TOKEN in unpadded Base64url.
       security: *streamSecurity
       responses:
         "101": {description: The connection follows the protocol in docs/reference/clients.md.}
@@ -542,6 +562,8 @@ paths:
            schema: {type: integer, minimum: 1, maximum: 1000000, default: 1000}}
         - {name: all, in: query, schema: {type: boolean},
            description: Lists the cluster's created groups and stored logs.}
+        - {name: joined, in: query, schema: {type: boolean},
+           description: "With `all`, adds the groups that are joined but were never created."}
         - {name: after, in: query, schema: {type: string},
            description: "With `all`, the `next` of the previous page."}
         - *groupToken
@@ -813,6 +835,7 @@ paths:
           schema:
             type: string
             enum: [CreateQueue, DeleteQueue, GetQueueAttributes, SetQueueAttributes, PeekMessage,
+                   ReceiveMessage, ChangeMessageVisibility, DeleteMessage,
                    SendMessage, PurgeQueue, StartMessageMoveTask, ListMessageMoveTasks,
                    SNS.CreateTopic, SNS.DeleteTopic, SNS.ListTopics, SNS.GetTopicAttributes,
                    SNS.SetTopicAttributes, SNS.GetTopicStats, SNS.Publish, SNS.Subscribe,

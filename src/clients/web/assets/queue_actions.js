@@ -132,13 +132,13 @@ export async function admitTopic(queue, topicArn) {
   await act(queue, 'SetQueueAttributes', { Attributes: { Policy: JSON.stringify(policy) } });
 }
 
-export function purgeQueue(queue) {
+export function purgeQueue(queue, onPurged) {
   openDialog({
     title: `Purge ${queue.name}?`,
     text: 'All its messages are deleted, even those in flight. This cannot be undone.',
     verb: 'Purge',
     dangerous: true,
-    action: () => act(queue, 'PurgeQueue').then(() => 'The queue was purged.'),
+    action: () => act(queue, 'PurgeQueue').then(onPurged).then(() => 'The queue was purged.'),
   });
 }
 

@@ -8,15 +8,13 @@ import { button, form, input, parsePairs, submit, textarea } from './forms.js';
 import {
   NUMBERS, act, attributesOf, deleteQueue, editQueue, purgeQueue, redriveQueue,
 } from './queue_actions.js';
+import { messagesCard } from './queue_messages.js';
 import { QUEUE_RATES, rateReader } from './rates.js';
 import { placementCard } from './storage_page.js';
-import { filterInput } from './table.js';
 import {
-  badge, card, code, empty, facts, heading, isAdmin, link, loading, messageView, muted, needsRight,
-  notice, poll, refreshNow, stats,
+  card, code, facts, heading, isAdmin, link, loading, needsRight, noteChange, notice, poll, stats,
 } from './widgets.js';
 
-const PEEKED_MAX = 100;
 const SHOWN_ELSEWHERE = /^(Approximate|QueueArn$|RedrivePolicy$)/;
 
 export const DEPTHS = {
@@ -34,38 +32,6 @@ export function messageAttributes(text) {
     pairs.map(([key, StringValue]) => [key, { DataType: 'String', StringValue }])) : undefined;
 }
 
-function peekedView({ Attributes: system, MessageAttributes: own = {}, MessageId, Body }) {
-  const received = Number(system.ApproximateReceiveCount);
-  const details = [muted(date(Number(system.SentTimestamp))), muted(MessageId),
-    received > 0 && badge(`received ${plural(received, 'time')}`),
-    system.IsVisible === 'false' && badge('in flight', 'info'),
-    system.IsDelayed === 'true' && badge('delayed', 'warn')];
-  const attributes = Object.entries(own)
-    .map(([key, value]) => [key, value.StringValue ?? value.BinaryValue]);
-  return messageView(details, attributes, Body);
-}
-
-function peekCard(queue) {
-  const list = html('div', { id: 'peeked', class: 'scroll', tabindex: 0 },
-    empty('Look without receiving', `Peek shows up to ${PEEKED_MAX} messages and changes none.`));
-  const filter = filterInput('Filter messages');
-  let messages = null;
-  filter.oninput = () => {
-    if (!messages) return;
-    const wanted = filter.value.toLowerCase();
-    const shown = messages.filter((message) => (
-      [message.Body, message.MessageId, JSON.stringify(message.MessageAttributes ?? '')]
-        .some((text) => text.toLowerCase().includes(wanted))));
-    list.replaceChildren(...(shown.length ? shown.map(peekedView) : [empty('No messages')]));
-  };
-  const peek = async () => {
-    const options = { MaxNumberOfMessages: PEEKED_MAX, ShowInvisible: true, ShowDelayed: true };
-    messages = (await act(queue, 'PeekMessage', options)).Messages ?? [];
-    filter.oninput();
-  };
-  return card('Messages', list, filter, button('Peek', peek));
-}
-
 function sendCard(queue) {
   const fifo = queue.name.endsWith('.fifo');
   const send = async ({ attributes, ...values }) => {
@@ -74,7 +40,7 @@ function sendCard(queue) {
       MessageAttributes: messageAttributes(attributes),
       ...(fifo && { MessageDeduplicationId: uniqueId() }),
     });
-    refreshNow();
+    noteChange();
     return `Sent as ${sent.MessageId}.`;
   };
   return card('Send a message', div('padded', form(send, attributesField(),
@@ -133,6 +99,7 @@ export function queuePage({ name: arn, status, signal }) {
   const rates = chartCard('rates', 'Rates', QUEUE_RATES, rate);
   const readRates = rateReader();
   const redriveButton = button('Redrive…', () => redriveQueue(queue), { hidden: true });
+  const messages = messagesCard(queue, signal);
   let sources = [];
 
   const sourceErrors = poll(signal, 5000, async () => {
@@ -152,13 +119,16 @@ export function queuePage({ name: arn, status, signal }) {
     depth.add(found);
     rates.add(latest.ofQueue(arn));
     update(subtitle, relations(found, sources));
-    if (admin && sources.length) update(progress, await redriveProgress(queue));
+    if (!admin || !sources.length) return;
+    const before = progress.textContent;
+    update(progress, await redriveProgress(queue));
+    if (progress.textContent !== before) noteChange(); // a redrive goes on after its dialog
   });
   return [heading(queue.name, subtitle, admin && [redriveButton,
-    button('Purge…', () => purgeQueue(queue), { class: 'bad' }),
+    button('Purge…', () => purgeQueue(queue, messages.releaseAll), { class: 'bad' }),
     button('Delete…', () => deleteQueue(queue), { class: 'bad' })]),
   errors, sourceErrors, progress, summary, div('columns even', depth.element, rates.element),
-  admin ? div('columns', peekCard(queue),
+  admin ? div('columns', messages.element,
     div('stack', sendCard(queue), settingsCard(queue, signal)))
     : card('Messages and settings', needsRight('admin')),
   bridgesCard({ status, signal, target: arn }), placementCard(queue, signal)];

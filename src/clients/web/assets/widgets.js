@@ -72,9 +72,17 @@ export function needsRight(right) {
 
 const refreshes = new EventTarget();
 
-// Makes every poll() refresh at once, as after a change.
+// Makes every poll() refresh at once.
 export const refreshNow = () => refreshes.dispatchEvent(new Event('refresh'));
 document.addEventListener('visibilitychange', refreshNow);
+
+// For when the user has changed something. It also renews the lists that are too costly to poll.
+export function noteChange() {
+  refreshNow();
+  refreshes.dispatchEvent(new Event('change'));
+}
+
+export const onChange = (signal, renew) => refreshes.addEventListener('change', renew, { signal });
 
 let links = 0;
 export const noteLinks = (count) => { links = count; };
