@@ -15,7 +15,7 @@ Keys = webdriver.Keys
 UNUSED_FEATURES = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess"
 FLAGS = ("headless", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server",
          "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1360,1000",
-         "disable-smooth-scrolling", "force-prefers-reduced-motion",
+         "disable-smooth-scrolling", "force-prefers-reduced-motion", "allow-insecure-localhost",
          f"disable-features={UNUSED_FEATURES}")
 
 

@@ -2,8 +2,6 @@
 
 import functools
 import http.server
-import os
-import shutil
 import signal
 import threading
 import unittest
@@ -11,11 +9,11 @@ import unittest
 from browser_case import BrowserCase
 from harness.full_run import full_only
 from harness.paths import MANUAL
-from harness.process import Process, free_port
+from harness.process import free_port
+from support.nginx import NGINX, WEB_SETTINGS, nginx
 from support.waiting import DEADLINE_S, until
 from support.web_case import GATEWAY, TOKENS, Peer
 
-NGINX = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
 GREETING = "hello from a browser"
 
 
@@ -42,22 +40,9 @@ class ExamplePage(BrowserCase):
 
     def start_nginx(self):
         port = free_port()
-        paths = "".join(f"{kind}_temp_path {kind};"
-                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        (self.folder / "nginx.conf").write_text(f"""
-            daemon off; master_process off; pid nginx.pid; events {{}}
-            http {{ access_log access.log; {paths}
-              server {{
-                listen 127.0.0.1:{port};
-                location / {{
-                  proxy_pass {self.daemon.url}; proxy_http_version 1.1;
-                  proxy_set_header Host $http_host;
-                  proxy_set_header Upgrade $http_upgrade;
-                  proxy_set_header Connection $http_connection;
-                }} }} }}""", encoding="utf-8")
-        command = [NGINX, "-p", self.folder, "-c", "nginx.conf", "-e", "stderr"]
-        nginx = self.enterContext(Process(self.folder / "nginx.log", command))
-        until((self.folder / "nginx.pid").exists, nginx.log_tail)
+        self.enterContext(nginx(self.folder, f"""
+            listen 127.0.0.1:{port};
+            location / {{ proxy_pass {self.daemon.url}; {WEB_SETTINGS} }}"""))
         return f"http://127.0.0.1:{port}"
 
     def open_page(self, url, token):
