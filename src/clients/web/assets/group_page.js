@@ -10,6 +10,7 @@ import {
   createGroup, deleteGroup, editAccess, editRetention, purgeGroup, readGroup, takeCreatorToken,
 } from './group_actions.js';
 import { learnPeerNames, withPeerNames } from './peer_names.js';
+import { subscribersCard } from './subscribers_card.js';
 import { dataTable, textColumn } from './table.js';
 import { tailCard } from './tail.js';
 import { treeCard } from './tree_card.js';
@@ -158,7 +159,7 @@ export function groupPage({ name, status, signal }) {
     showSettings();
   });
   return [heading(name, subtitle, tokenInput, admin && Object.values(buttons)), errors,
-    durable.summary, summary, slowCard.element, durable.element,
+    durable.summary, summary, slowCard.element, subscribersCard(group, signal), durable.element,
     div('columns', div('stack', div('stack', treeErrors, drawing.element), chart.element,
       card('Settings', settings)),
     div('stack', tailCard(group, signal), card('Publish',

@@ -11,6 +11,11 @@ const RECONNECT_MS = 1000;
 // The errors for which the HTTP API has a status of 503 or 504.
 const TEMPORARY_ERRORS = new Set(['no_storage', 'not_active', 'shutting_down', 'overloaded',
   'lost_root', 'timed_out', 'unavailable']);
+// The state that each event begins.
+const STATE_AFTER = {
+  ok: 'live', caught_up: 'live', daemon_unreachable: 'silent',
+  log_unreachable: 'log_unreachable', no_majority: 'no_majority',
+};
 
 // Resolves when another connection should follow. It moves `command.after` along. A connection to a
 // silent daemon stays open, because the daemon can then count what it has missed.
@@ -31,8 +36,8 @@ function followConnection(command, signal, { onState, onEvent }) {
     if (event.event === 'error' || event.event === 'ended') {
       if (TEMPORARY_ERRORS.has(event.error)) resolve();
       else reject(new Error(problemText(event.message)));
-    } else if (event.event === 'ok') {
-      state = 'live';
+    } else if (STATE_AFTER[event.event]) {
+      state = STATE_AFTER[event.event];
     } else {
       onEvent(event, size);
     }
@@ -57,9 +62,9 @@ function followConnection(command, signal, { onState, onEvent }) {
   });
 }
 
-// `fields` are those of the WebSocket command. `listener.onState` gets connecting, live, silent or
-// reconnecting, also repeatedly. Ends when the signal aborts, and throws if the subscription is
-// refused or ended.
+// `fields` are those of the WebSocket command. `listener.onState` gets connecting, reconnecting or
+// a state of STATE_AFTER, also repeatedly. Ends when the signal aborts, and throws if the
+// subscription is refused or ended.
 export async function follow(fields, signal, listener) {
   const command = { ...fields };
   for (; !signal.aborted; await pause(RECONNECT_MS)) {

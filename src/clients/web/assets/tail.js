@@ -17,6 +17,8 @@ const STATES = {
   connecting: ['connecting', 'plain'],
   live: ['live', 'good'],
   silent: ['no answer', 'warn', 'The daemon has stopped answering.'],
+  log_unreachable: ['log unreachable', 'warn', 'The tail is out of touch with the group’s log.'],
+  no_majority: ['no majority', 'warn', 'The daemon is out of touch with most of its cluster.'],
   reconnecting: ['reconnecting', 'warn', 'The tail is not connected. If that lasts although the '
     + 'daemon is ready, check that your proxy passes WebSockets on.'],
   stopped: ['stopped', 'plain', 'The tail was stopped, and misses what is published meanwhile.'],
