@@ -5,9 +5,10 @@
 
 namespace canopy {
 
-// Multicasts since the bridge was added, however often the process began anew.
+// Messages since the bridge was added, however often the process began anew. A bridge into a group
+// has only `sent`, `duplicates` and `refused`.
 struct BridgeCounts {
-  std::uint64_t sent = 0;        // they became messages
+  std::uint64_t sent = 0;        // to the queue, or acknowledged by the group
   std::uint64_t duplicates = 0;  // came again: not sent
   std::uint64_t late = 0;        // too old to tell whether they had come: not sent
   // Numbers of publishers that were passed over: multicasts that never came, that
@@ -15,7 +16,7 @@ struct BridgeCounts {
   // count over all groups.
   std::uint64_t unseen = 0;
   std::uint64_t lost = 0;              // of this group, missed; a root failure counts 1
-  std::uint64_t refused = 0;           // larger than the queue's messages may be, or empty
+  std::uint64_t refused = 0;           // too large for the group, and left in the queue
   std::uint64_t encoded = 0;           // came in base64
   std::uint64_t headers_left_out = 0;  // that cannot be attributes
   friend bool operator==(const BridgeCounts&, const BridgeCounts&) = default;
@@ -33,6 +34,11 @@ void for_each_count(Use use) {
   use("refused", &BridgeCounts::refused);
   use("encoded", &BridgeCounts::encoded);
   use("headers_left_out", &BridgeCounts::headers_left_out);
+}
+
+inline BridgeCounts& operator+=(BridgeCounts& sum, const BridgeCounts& more) {
+  for_each_count([&](const char*, auto count) { sum.*count += more.*count; });
+  return sum;
 }
 
 }  // namespace canopy

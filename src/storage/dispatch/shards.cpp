@@ -84,12 +84,12 @@ struct Shards::Spreader {
   // If one part fails, the whole call does. Repeating it is harmless for all of these actions.
   template <class Result, class Batch>
   void split(const Batch& batch) const {
-    if (queue::check_batch(batch.entries, shards.limits_) &&
-        request->caller.account == batch.queue.account)
+    if (queue::check_batch(batch, shards.limits_) && request->caller.account == batch.queue.account)
       return to(0);
     std::map<std::uint64_t, Batch> parts;
     Batch empty{batch.queue, {}};
     if constexpr (requires { batch.dead_letters; }) empty.dead_letters = batch.dead_letters;
+    if constexpr (requires { batch.for_bridge; }) empty.for_bridge = batch.for_bridge;
     for (const auto& entry : batch.entries)
       parts.try_emplace(shard_of(entry), empty).first->second.entries.push_back(entry);
     if (parts.size() <= 1) return to(parts.empty() ? 0 : parts.begin()->first);

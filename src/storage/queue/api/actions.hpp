@@ -199,6 +199,9 @@ struct ReceiveMessage {
   std::vector<std::string> message_attribute_names;  // "All", ".*", "prefix.*"
   // Set between gateways: the answer ends with the message that reaches this size.
   std::optional<std::uint64_t> bytes_max = {};
+  // A bridge's own calls are exempt from the limits on batches and times, and get redeliveries
+  // first.
+  bool for_bridge = false;
 };
 struct Message {
   std::string message_id;
@@ -233,6 +236,7 @@ struct DeleteMessage {
 struct DeleteMessageBatch {
   QueueName queue;
   std::vector<DeleteEntry> entries;
+  bool for_bridge = false;  // see ReceiveMessage
 };
 
 struct VisibilityEntry {
@@ -248,6 +252,7 @@ struct ChangeMessageVisibility {
 struct ChangeMessageVisibilityBatch {
   QueueName queue;
   std::vector<VisibilityEntry> entries;
+  bool for_bridge = false;  // see ReceiveMessage
 };
 
 // Of DeleteMessageBatch and ChangeMessageVisibilityBatch.
@@ -323,6 +328,8 @@ struct Bridge {
 // Again: changes nothing. The result is a Bridge.
 struct AddBridge {
   BridgeName bridge;
+  StreamPosition position = {};  // with which a new bridge is stored
+  std::string cursor = {};
 };
 struct RemoveBridge {
   BridgeName bridge;
@@ -344,7 +351,7 @@ struct Multicast {
   std::string shown_group = {};  // if it is not that of the bridge
 };
 // Each becomes at most one message, whatever is asked again. The result is a
-// Bridge, with these counted.
+// Bridge, with these counted. An action that has nothing to store only reads the bridge.
 struct SendMulticasts {
   BridgeName bridge;
   std::string shown_group;  // as people call it, for an attribute
@@ -352,6 +359,7 @@ struct SendMulticasts {
   std::uint64_t lost = 0;        // since the last time
   StreamPosition position = {};  // after these; zero leaves the stored one
   std::string cursor = {};       // at that position
+  BridgeCounts counted = {};     // by a bridge into a group, since the last time
 };
 
 // --- Extensions: services that run beside the queues of a partition

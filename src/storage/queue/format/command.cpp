@@ -57,7 +57,11 @@ void fields(auto& f, command::StartTask& c) {
   f(c.queue, c.destination_arn, c.messages_per_second_max, c.to_move);
 }
 void fields(auto& f, command::EndTask& c) { f(c.queue, c.task, c.status, c.reason); }
-void fields(auto& f, command::AddBridge& c) { f(c.queue, c.group); }
+void fields(auto& f, command::AddBridge& c) {
+  f(c.queue, c.group);
+  f.added(c.position, c.position != StreamPosition{});
+  f.added(c.cursor, c.position != StreamPosition{});
+}
 void fields(auto& f, command::RemoveBridge& c) { f(c.queue, c.group); }
 void fields(auto& f, command::SendMulticasts& c) {
   f(c.queue, c.group, c.counted, c.messages);

@@ -223,6 +223,8 @@ struct EndTask {
 struct AddBridge {
   QueueNumber queue = 0;
   BridgedGroup group;
+  StreamPosition position = {};
+  std::string cursor = {};
 };
 
 struct RemoveBridge {

@@ -17,10 +17,6 @@ Error no_such_bridge() {
   return {ErrorCode::resource_not_found, "The queue has no bridge to this group."};
 }
 
-void add_to(BridgeCounts& counts, const BridgeCounts& more) {
-  for_each_count([&](const char*, auto count) { counts.*count += more.*count; });
-}
-
 }  // namespace
 
 Bridging::Bridging(State& state, Sending& sending) : state_(state), sending_(sending) {
@@ -62,6 +58,14 @@ std::string Bridging::cursor_of(const Key& key, const Record& record) const {
   return read.in.ok() && position == record.position ? cursor : "";
 }
 
+void Bridging::store_cursor(const Key& key, const StreamPosition& position,
+                            const std::string& cursor) {
+  if (position == StreamPosition{} || cursor.empty()) return;
+  Packer write;
+  write(position.epoch, position.sequence, cursor);
+  state_.tx.put(keys::of(keys::multicasts, key.queue, key.group), write.out.take());
+}
+
 Outcome Bridging::shown(const Key& key, const Record& record) {
   const Queue* queue = state_.find(key.queue);
   if (queue == nullptr) return queue_does_not_exist();
@@ -80,7 +84,8 @@ Prepared Bridging::prepare(AddBridge action, const Caller& caller) {
   const MessageAttributes attributes = attributes_of({}, key.group.name + '@' + key.group.creator);
   if (auto error = check_message_attributes(attributes, state_.config.limits, Sender::bridge))
     return Outcome(std::move(*error));
-  return state_.command(command::AddBridge{key.queue, key.group});
+  return state_.command(
+      command::AddBridge{key.queue, key.group, action.position, std::move(action.cursor)});
 }
 
 Outcome Bridging::apply(const Command&, const command::AddBridge& add) {
@@ -91,8 +96,10 @@ Outcome Bridging::apply(const Command&, const command::AddBridge& add) {
     if (full())
       return Error{ErrorCode::over_limit,
                    fmt::format("There are {} bridges, as many as there may be.", bridges_.size())};
-    state_.tx.put_unread(keys::of(keys::bridge, key.queue, key.group), encode(Record{}));
-    bridges_.emplace(key, Record{});
+    const Record record{{}, add.position};
+    state_.tx.put_unread(keys::of(keys::bridge, key.queue, key.group), encode(record));
+    store_cursor(key, add.position, add.cursor);
+    bridges_.emplace(key, record);
   }
   return shown(key, bridges_.at(key));
 }
@@ -138,8 +145,13 @@ Prepared Bridging::prepare(SendMulticasts action, const Caller& caller) {
   const auto queue = state_.open(action.bridge.queue, caller, "SendMessage");
   if (!queue) return Outcome(queue.error());
   command::SendMulticasts send{(*queue)->number(), std::move(action.bridge.group), {}, {}};
-  if (!bridges_.contains({send.queue, send.group})) return Outcome(no_such_bridge());
+  const auto found = bridges_.find({send.queue, send.group});
+  if (found == bridges_.end()) return Outcome(no_such_bridge());
+  send.counted = action.counted;
   send.counted.lost = action.lost;
+  if (action.multicasts.empty() && send.counted == BridgeCounts{} &&
+      action.position == StreamPosition{})
+    return shown(found->first, found->second);
   send.position = action.position;
   send.cursor = std::move(action.cursor);
   const bool by_key = send.group.name.ends_with(by_key_suffix);
@@ -189,13 +201,9 @@ Outcome Bridging::apply(const Command& command, const command::SendMulticasts& s
   const auto found = bridges_.find(key);
   if (found == bridges_.end()) return no_such_bridge();
   Record& record = found->second;
-  add_to(record.counts, send.counted);
+  record.counts += send.counted;
   if (send.position != StreamPosition{}) record.position = send.position;
-  if (send.position != StreamPosition{} && !send.cursor.empty()) {
-    Packer write;
-    write(send.position.epoch, send.position.sequence, send.cursor);
-    state_.tx.put(keys::of(keys::multicasts, key.queue, key.group), write.out.take());
-  }
+  store_cursor(key, send.position, send.cursor);
   std::map<Publisher, MulticastWindow> windows;
   for (const command::BridgedMessage& bridged : send.messages) {
     const Publisher publisher{bridged.id.publisher, bridged.id.incarnation};

@@ -53,6 +53,7 @@ class Bridging {
 
   bool full() const { return bridges_.size() >= state_.config.limits.bridges_max; }
   std::string cursor_of(const Key& key, const Record& record) const;
+  void store_cursor(const Key& key, const StreamPosition& position, const std::string& cursor);
   Outcome shown(const Key& key, const Record& record);
   MulticastWindow load(const Key& key, Record& record, const Publisher& publisher) const;
   void forget(const Key& key, Record& record);

@@ -47,6 +47,7 @@ Error out_of_range(const char* parameter, std::int64_t value, const std::string&
 }  // namespace
 
 std::optional<Error> Receiving::check(const ReceiveMessage& action) const {
+  if (action.for_bridge) return std::nullopt;
   const Limits& limits = state_.config.limits;
   const std::int64_t max = action.messages_max.value_or(1);
   if (max < 1 || static_cast<std::size_t>(max) > limits.batch_entries_max) {
@@ -80,7 +81,7 @@ PickRules Receiving::rules_of(Queue& queue, const ReceiveMessage& action) {
   rules.bytes_max = action.bytes_max;
   if (moving_.has_target(queue)) rules.receives_max = queue.settings.redrive->receives_max;
   rules.retention = state_.now - state_.expired_until(queue);
-  rules.redeliveries_first = is_hidden(queue.definition.name);
+  rules.redeliveries_first = action.for_bridge || is_hidden(queue.definition.name);
   return rules;
 }
 

@@ -100,7 +100,7 @@ Prepared Removing::prepare(DeleteMessage action, const Caller& caller) {
 Prepared Removing::prepare(DeleteMessageBatch action, const Caller& caller) {
   const auto queue = state_.open(action.queue, caller, "DeleteMessage");
   if (!queue) return Outcome(queue.error());
-  if (auto error = check_batch(action.entries, state_.config.limits)) {
+  if (auto error = check_batch(action, state_.config.limits)) {
     return Outcome(std::move(*error));
   }
   Command command = state_.command(command::Remove{(*queue)->number(), {}, {}});
@@ -214,7 +214,7 @@ Prepared Removing::prepare(ChangeMessageVisibility action, const Caller& caller)
 Prepared Removing::prepare(ChangeMessageVisibilityBatch action, const Caller& caller) {
   const auto queue = state_.open(action.queue, caller, "ChangeMessageVisibility");
   if (!queue) return Outcome(queue.error());
-  if (auto error = check_batch(action.entries, state_.config.limits)) {
+  if (auto error = check_batch(action, state_.config.limits)) {
     return Outcome(std::move(*error));
   }
   Command command = state_.command(command::SetVisibility{(*queue)->number(), {}});

@@ -179,7 +179,7 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
                         : action.dead_letters ? Sender::dead_letters
                                               : Sender::topic;
   if (!from_topic) {
-    if (auto error = check_batch(action.entries, state_.config.limits)) {
+    if (auto error = check_batch(action, state_.config.limits)) {
       return Outcome(std::move(*error));
     }
   }

@@ -363,7 +363,7 @@ Pick FifoMessages::pick(const store::Reader& reader, const PickRules& rules,
     allowed.messages_max = std::min(rules.messages_max, limits_.in_flight_fifo_max - in_flight_now);
   }
   if (review_from_) review(reader, allowed, receive, pick);
-  constexpr std::size_t groups_max = 100;
+  const std::size_t groups_max = std::max<std::size_t>(100, allowed.messages_max);
   for (std::size_t groups = 0; groups < groups_max && pick.has_room(allowed); ++groups) {
     const ReadyList::Item* item = ready_.front(reader, rules.now, taken);
     if (item == nullptr) break;

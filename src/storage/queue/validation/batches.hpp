@@ -22,8 +22,11 @@ inline bool is_batch_entry_id(std::string_view id) {
   });
 }
 
-template <typename Entry>
-std::optional<Error> check_batch(const std::vector<Entry>& entries, const Limits& limits) {
+template <typename Batch>
+std::optional<Error> check_batch(const Batch& batch, const Limits& limits) {
+  if constexpr (requires { batch.for_bridge; })
+    if (batch.for_bridge) return std::nullopt;
+  const auto& entries = batch.entries;
   if (entries.empty()) {
     return Error{ErrorCode::empty_batch_request,
                  "There should be at least one entry in the request."};
@@ -34,7 +37,7 @@ std::optional<Error> check_batch(const std::vector<Entry>& entries, const Limits
                              limits.batch_entries_max, entries.size())};
   }
   std::set<std::string_view> ids;
-  for (const Entry& entry : entries) {
+  for (const auto& entry : entries) {
     if (!is_batch_entry_id(entry.id)) {
       return Error{ErrorCode::invalid_batch_entry_id,
                    "A batch entry id can only contain alphanumeric characters, hyphens and "

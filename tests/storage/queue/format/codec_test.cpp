@@ -213,6 +213,15 @@ TEST(Command, EveryKindComesBackAsItWas) {
   }
 }
 
+TEST(Command, KeepsTheStartOfABridge) {
+  Command command;
+  command.body = command::AddBridge{1, {"g", "c"}, {0, 1}, "#7"};
+  const auto decoded = decode_command(encode(command));
+  ASSERT_TRUE(decoded);
+  EXPECT_EQ(get<command::AddBridge>(decoded->body).position, (StreamPosition{0, 1}));
+  EXPECT_EQ(get<command::AddBridge>(decoded->body).cursor, "#7");
+}
+
 TEST(Command, OfAnUnknownKindIsRefused) {
   std::string bytes(encode(some_send()).view());
   bytes[1] = 77;

@@ -103,6 +103,15 @@ TEST_F(BridgingTest, AddedAgainStaysAsItIs) {
   EXPECT_EQ(list().size(), 2U);
 }
 
+TEST_F(BridgingTest, KeepTheStartThatTheyWereFirstAddedWith) {
+  loop.create("q");
+  loop.ask<Bridge>(AddBridge{bridge("q"), {0, 1}, "#7"});
+  loop.ask<Bridge>(AddBridge{bridge("q"), {0, 1}, "#2"});
+  loop.restart();
+  EXPECT_EQ(list().at(0).position, (StreamPosition{0, 1}));
+  EXPECT_EQ(list().at(0).cursor, "#7");
+}
+
 TEST_F(BridgingTest, AreBoundedInNumber) {
   loop.create("q");
   for (const char* name : {"a", "b", "c"}) loop.begin(AddBridge{bridge("q", {name, "canopy"})});
