@@ -74,5 +74,6 @@ canopy_test_properties(COST 40 FILES
   system/postgres/postgres_test.py
   system/queues/bridge_lifetime_test.py
   system/queues/bridge_pipeline_test.py
+  system/queues/bridge_to_group_test.py
   system/queues/gateway_test.py
   system/scale/bench_transfers_test.py)

@@ -259,7 +259,8 @@ void canopy_job_free(canopy_job* job);
 /* Serves the Amazon SQS and SNS APIs until the node is closed. The options are canopyd's, and the
  * optional `url` gets the endpoint. A node has one gateway. */
 int canopy_gateway_open(canopy_node* node, const char* const* options, char** url);
-/* Feeds a queue, or "topic:NAME", from a group. The gateway stores the bridge with its queues. */
+/* Feeds a queue, or "topic:NAME", from a group. With the option "to-group", the queue feeds the
+ * group instead. The gateway stores the bridge with its queues. */
 int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
                       const char* const* options, int timeout_ms);
 /* It first stores the bridge's backlog, and fails if it cannot, unless it has the option "force".

@@ -143,8 +143,15 @@ class Gateway {
   // Complete when the bridge is on the disk, and the node is a member of the group
   // or has tried: `joined` says which. Again: changes nothing.
   //
-  // Completion: void(error_code, BridgeInfo). no_such_queue, bad_name, limit (64
-  // bridges).
+  // Completion: void(error_code, BridgeInfo). no_such_queue, bad_name, limit (64 bridges).
+  // conflict: the bridge would close a loop, which the message names, or its queue already feeds
+  // another group. With BridgeSpec::from, also the errors of Node::async_join.
+  template <class Token>
+  auto async_add_bridge(BridgeSpec spec, Token&& token) {
+    return detail::initiate<BridgeInfo>(std::forward<Token>(token), &start_add, bridges(),
+                                        std::move(spec));
+  }
+  // The next three add a bridge from a group.
   template <class Token>
   auto async_add_bridge(GroupName group, std::string queue, Token&& token) {
     return async_add_bridge(std::move(group), std::move(queue), {}, std::forward<Token>(token));
@@ -160,16 +167,22 @@ class Gateway {
   template <class Token>
   auto async_add_bridge(GroupName group, std::string queue, std::string filter,
                         MessageGroups groups, Token&& token) {
-    return detail::initiate<BridgeInfo>(std::forward<Token>(token), &start_add, bridges(),
-                                        std::move(group), std::move(queue), std::move(filter),
-                                        groups);
+    return async_add_bridge(BridgeSpec{std::move(group), std::move(queue),
+                                       BridgeDirection::to_queue, std::move(filter), groups},
+                            std::forward<Token>(token));
   }
 
-  // The bridge first stores its backlog. The messages stay in the queue, and the counts are
-  // deleted.
+  // A bridge from a group first stores its backlog. The messages stay in the queue, and the counts
+  // are deleted.
   //
   // Completion: void(error_code). no_such_queue, no_such_bridge. unavailable: the backlog cannot be
   // stored, or the group's log cannot be read.
+  template <class Token>
+  auto async_remove_bridge(BridgeSpec spec, UnstoredMessages unstored, Token&& token) {
+    return detail::initiate<>(std::forward<Token>(token), &start_remove, bridges(), std::move(spec),
+                              unstored);
+  }
+  // The next three remove a bridge from a group.
   template <class Token>
   auto async_remove_bridge(GroupName group, std::string queue, Token&& token) {
     return async_remove_bridge(std::move(group), std::move(queue), {}, std::forward<Token>(token));
@@ -182,8 +195,9 @@ class Gateway {
   template <class Token>
   auto async_remove_bridge(GroupName group, std::string queue, std::string filter,
                            UnstoredMessages unstored, Token&& token) {
-    return detail::initiate<>(std::forward<Token>(token), &start_remove, bridges(),
-                              std::move(group), std::move(queue), std::move(filter), unstored);
+    return async_remove_bridge(BridgeSpec{std::move(group), std::move(queue),
+                                          BridgeDirection::to_queue, std::move(filter)},
+                               unstored, std::forward<Token>(token));
   }
 
   // All of them. A queue that was deleted has none any more.
@@ -215,12 +229,11 @@ class Gateway {
 
  private:
   std::shared_ptr<detail::BridgeSet> bridges() const;
-  static void start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, const std::string& filter, MessageGroups groups,
+  static void start_add(const std::shared_ptr<detail::BridgeSet>& bridges, const BridgeSpec& spec,
                         detail::Completion<BridgeInfo> done);
-  static void start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                           const std::string& queue, const std::string& filter,
-                           UnstoredMessages unstored, detail::Completion<> done);
+  static void start_remove(const std::shared_ptr<detail::BridgeSet>& bridges,
+                           const BridgeSpec& spec, UnstoredMessages unstored,
+                           detail::Completion<> done);
   static void start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
                          detail::Completion<std::vector<BridgeInfo>> done);
 

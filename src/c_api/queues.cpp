@@ -35,6 +35,7 @@ int canopy_start_bridge_list(canopy_node* node, int /*timeout_ms*/, char** json,
 
 #include "gateway/gateway_settings.hpp"
 #include "io/log.hpp"
+#include "node/convert/replay_text.hpp"
 
 namespace canopy::c_api {
 namespace {
@@ -95,11 +96,18 @@ void with_gateway(NodeState& state, const Use& use) {
   use(*opened->gateway);
 }
 
+BridgeSpec bridge_named(const char* group, const char* queue, Options& given) {
+  return {group_named(group), required(queue, "queue"),
+          given.flag("to-group") ? BridgeDirection::to_group : BridgeDirection::to_queue,
+          given.text("filter").value_or("")};
+}
+
 // The fields have the names of `canopy bridge list --json`.
 boost::json::object bridge_json(const BridgeInfo& bridge) {
   boost::json::object object{{"group", printable(bridge.group.name)},
                              {"creator", printable(bridge.group.creator)},
                              {"queue", bridge.queue},
+                             {"direction", to_string(bridge.direction)},
                              {"filter", printable(bridge.filter)},
                              {"url", bridge.queue_url},
                              {"joined", bridge.joined},
@@ -130,21 +138,19 @@ int canopy_start_bridge_add(canopy_node* node, const char* group, const char* qu
   using namespace canopy::c_api;
   return guarded_start(call, [&] {
     NodeState& state = *required(node, "node")->node;
-    const canopy::GroupName name = group_named(group);
-    const std::string target = required(queue, "queue");
     Options given(options);
-    const std::string filter = given.text("filter").value_or("");
-    const auto groups =
-        given.flag("by-key") ? canopy::MessageGroups::by_key : canopy::MessageGroups::by_publisher;
+    canopy::BridgeSpec spec = bridge_named(group, queue, given);
+    if (given.flag("by-key")) spec.groups = canopy::MessageGroups::by_key;
+    spec.from = given.parsed("from", canopy::ReplayStart::parse, canopy::node::replay_start_forms);
     given.finish();
     const auto start = [&](canopy::Node&, auto done) {
       with_gateway(state, [&](canopy::Gateway& gateway) {
-        gateway.async_add_bridge(name, target, filter, groups, std::move(done));
+        gateway.async_add_bridge(spec, std::move(done));
       });
     };
-    const auto finish = [target, is_client = state.is_client, source = std::string(group)](
-                            const boost::system::error_code& error,
-                            const canopy::BridgeInfo& bridge) {
+    const auto finish = [target = spec.queue, is_client = state.is_client,
+                         source = std::string(group)](const boost::system::error_code& error,
+                                                      const canopy::BridgeInfo& bridge) {
       if (error) throw CallError(error, printable(target));
       if (is_client && !bridge.joined && bridge.problem.starts_with("access denied"))
         throw CallError(CANOPY_DENIED,
@@ -164,21 +170,20 @@ int canopy_start_bridge_remove(canopy_node* node, const char* group, const char*
   using namespace canopy::c_api;
   return guarded_start(call, [&] {
     NodeState& state = *required(node, "node")->node;
-    const canopy::GroupName name = group_named(group);
-    const std::string target = required(queue, "queue");
     Options given(options);
-    const std::string filter = given.text("filter").value_or("");
+    const canopy::BridgeSpec spec = bridge_named(group, queue, given);
     const auto unstored =
         given.flag("force") ? canopy::UnstoredMessages::discard : canopy::UnstoredMessages::keep;
     given.finish();
     const auto start = [&](canopy::Node&, auto done) {
       with_gateway(state, [&](canopy::Gateway& gateway) {
-        gateway.async_remove_bridge(name, target, filter, unstored, std::move(done));
+        gateway.async_remove_bridge(spec, unstored, std::move(done));
       });
     };
-    start_call<>(node->node, Deadline(timeout_ms), call, start, [target](const auto& error) {
-      if (error) throw CallError(error, printable(target));
-    });
+    start_call<>(node->node, Deadline(timeout_ms), call, start,
+                 [target = spec.queue](const auto& error) {
+                   if (error) throw CallError(error, printable(target));
+                 });
   });
 }
 

@@ -3,6 +3,7 @@
 #include <set>
 #include <thread>
 
+#include "gateway/bridges/bridge_source.hpp"
 #include "gateway/gateway_core.hpp"
 #include "io/operation.hpp"
 #include "io/signal_guard.hpp"
@@ -110,19 +111,18 @@ std::shared_ptr<detail::BridgeSet> Gateway::bridges() const {
   return is_usable(core_) ? core_->bridges() : nullptr;
 }
 
-void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, const std::string& filter, MessageGroups groups,
+void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, const BridgeSpec& spec,
                         detail::Completion<BridgeInfo> done) {
   if (!bridges) return refuse_bridge_call(std::move(done));
-  bridges->add(detail::bridge_source(std::move(group), filter, groups), queue, std::move(done));
+  bridges->add(detail::bridge_source(spec), spec.queue, spec.from, std::move(done));
 }
 
-void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                           const std::string& queue, const std::string& filter,
-                           UnstoredMessages unstored, detail::Completion<> done) {
+void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges,
+                           const BridgeSpec& spec, UnstoredMessages unstored,
+                           detail::Completion<> done) {
   if (!bridges) return refuse_bridge_call(std::move(done));
-  bridges->remove(detail::bridge_source(std::move(group), filter), queue, unstored,
-                  std::move(done));
+  bridges->remove(detail::bridge_source({spec.group, spec.queue, spec.direction, spec.filter}),
+                  spec.queue, unstored, std::move(done));
 }
 
 void Gateway::start_list(const std::shared_ptr<detail::BridgeSet>& bridges,

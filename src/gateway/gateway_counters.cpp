@@ -74,7 +74,7 @@ void add_queues(const CounterSink& add, const node::QueueService::Counters& queu
 }
 
 void add_bridges(const CounterSink& add, const BridgeCounts& bridges) {
-  add(bridges.sent, {"bridge.sent", "Group messages that bridges stored."});
+  add(bridges.sent, {"bridge.sent", "Messages that bridges stored, or published to a group."});
   add(bridges.duplicates, {"bridge.duplicates", "Duplicate messages that bridges skipped."});
   add(bridges.late,
       {"bridge.late", "Messages skipped as too old to check for duplicates.",
@@ -87,7 +87,8 @@ void add_bridges(const CounterSink& add, const BridgeCounts& bridges) {
        warns("loss", "bridges missed messages of their groups",
              "Bridge from a durable group with enough retention. See `canopy bridge list`.")});
   add(bridges.refused,
-      {"bridge.refused", "Messages that were too large for the queue, before 0.7.0."});
+      {"bridge.refused",
+       "Messages that were too large for a bridge's group, and stayed in the queue."});
   add(bridges.encoded, {"bridge.encoded", "Messages that bridges stored as Base64."});
   add(bridges.headers_left_out,
       {"bridge.headers_left_out", "Headers that could not become message attributes.",

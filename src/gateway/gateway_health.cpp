@@ -111,7 +111,10 @@ void take_deliveries(const queue::Outcome& outcome, Answers& answers) {
 
 void take_bridges(const std::vector<BridgeInfo>& bridges, Answers& answers) {
   for (const BridgeInfo& bridge : bridges) {
-    const std::string name = fmt::format("'{}' to '{}'", bridge.group.name, bridge.queue);
+    const std::string name =
+        bridge.direction == BridgeDirection::to_group
+            ? fmt::format("'{}' to the group '{}'", bridge.queue, bridge.group.name)
+            : fmt::format("'{}' to '{}'", bridge.group.name, bridge.queue);
     add_affected(answers.affected_bridges, "bridge.lost", bridge.counts.lost, name);
     add_affected(answers.affected_bridges, "bridge.late", bridge.counts.late, name);
     if (!bridge.problem.empty())

@@ -157,6 +157,18 @@ class Messages(TwoNodes):
         child.join()
         self.assertEqual(child.exitcode, 0)
 
+    def test_a_queue_feeds_a_group_with_what_a_log_had(self):
+        self.first.open_gateway("127.0.0.1:0", queue="jobs", allow_anonymous=True)
+        self.first.create("log", mode="durable")
+        self.first.publish("log", "early")
+        self.first.flush()
+        with self.second.subscribe("results") as messages:
+            self.first.add_bridge("log", "jobs", from_="earliest")
+            self.first.add_bridge("results", "jobs", to_group=True)
+            self.assertEqual(messages.receive(WAIT).data, b"early")
+        self.first.remove_bridge("results", "jobs", to_group=True)
+        self.assertEqual([bridge["direction"] for bridge in self.first.bridges()], ["to_queue"])
+
     def test_closing_stores_the_backlog_of_a_bridge(self):
         self.first.open_gateway("127.0.0.1:0", queue="jobs", allow_anonymous=True)
         self.first.add_bridge("orders", "jobs")

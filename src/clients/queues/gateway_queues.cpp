@@ -191,16 +191,13 @@ void GatewayQueues::fail_all() {
   log_usage_->answer();
 }
 
-void GatewayQueues::add_bridge(GroupName group, std::string queue, std::string filter,
-                               MessageGroups groups, detail::Completion<BridgeInfo> done) {
-  gateway_.async_add_bridge(std::move(group), std::move(queue), std::move(filter), groups,
-                            std::move(done));
+void GatewayQueues::add_bridge(BridgeSpec spec, detail::Completion<BridgeInfo> done) {
+  gateway_.async_add_bridge(std::move(spec), std::move(done));
 }
 
-void GatewayQueues::remove_bridge(GroupName group, std::string queue, std::string filter,
-                                  UnstoredMessages unstored, detail::Completion<> done) {
-  gateway_.async_remove_bridge(std::move(group), std::move(queue), std::move(filter), unstored,
-                               std::move(done));
+void GatewayQueues::remove_bridge(BridgeSpec spec, UnstoredMessages unstored,
+                                  detail::Completion<> done) {
+  gateway_.async_remove_bridge(std::move(spec), unstored, std::move(done));
 }
 
 void GatewayQueues::list_bridges(detail::Completion<std::vector<BridgeInfo>> done) {

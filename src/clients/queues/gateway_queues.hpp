@@ -46,10 +46,9 @@ class GatewayQueues final : public Queues {
   // Fails the calls in progress.
   void fail_all();
 
-  void add_bridge(GroupName group, std::string queue, std::string filter, MessageGroups groups,
-                  detail::Completion<BridgeInfo> done) override;
-  void remove_bridge(GroupName group, std::string queue, std::string filter,
-                     UnstoredMessages unstored, detail::Completion<> done) override;
+  void add_bridge(BridgeSpec spec, detail::Completion<BridgeInfo> done) override;
+  void remove_bridge(BridgeSpec spec, UnstoredMessages unstored,
+                     detail::Completion<> done) override;
   void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) override;
 
   std::future<void> checkpoint(const std::string& directory) override;

@@ -3,6 +3,7 @@
 
 #include "base/text/excerpt.hpp"
 #include "clients/session/verbs.hpp"
+#include "node/convert/replay_text.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -13,11 +14,13 @@ json::object describe_bridge(const BridgeInfo& bridge, const std::string& cluste
   json::object body{{"group", bridge.group.to_string(cluster)},
                     {"queue", bridge.queue},
                     {"url", bridge.queue_url},
+                    {"direction", to_string(bridge.direction)},
                     {"filter", bridge.filter},
                     {"by_key", bridge.by_key},
                     {"backlog", bridge.backlog},
                     {"joined", bridge.joined},
                     {"problem", printable_excerpt(bridge.problem, bridge_text_bytes_max)}};
+  if (bridge.existed) body["existed"] = true;
   for_each_count([&](const char* name, auto count) { body[name] = bridge.counts.*count; });
   return body;
 }
@@ -34,18 +37,22 @@ Queues* gateway_for(const VerbCall& call) {
   return nullptr;
 }
 
-struct BridgeTarget {
-  explicit BridgeTarget(Fields& parameters)
-      : queue(parameters.required_text("queue")), filter(parameters.text("filter").value_or("")) {
-    if (const std::string_view problem = pattern_error(filter); !filter.empty() && !problem.empty())
-      parameters.refuse("filter", "is invalid: " + std::string(problem));
-  }
-
-  std::string queue;
-  std::string filter;
-};
+// The group is left empty, because it is not among the parameters.
+BridgeSpec read_bridge(Fields& parameters) {
+  BridgeSpec spec{{},
+                  parameters.required_text("queue"),
+                  bridge_direction(parameters),
+                  parameters.text("filter").value_or("")};
+  if (const auto problem = pattern_error(spec.filter); !spec.filter.empty() && !problem.empty())
+    parameters.refuse("filter", "is invalid: " + std::string(problem));
+  return spec;
+}
 
 }  // namespace
+
+BridgeDirection bridge_direction(Fields& parameters) {
+  return static_cast<BridgeDirection>(parameters.choice("direction", {"to_queue", "to_group"}));
+}
 
 VerbAction bridges_verb(Fields& /*parameters*/) {
   return [](const VerbCall& call) {
@@ -59,23 +66,29 @@ VerbAction bridges_verb(Fields& /*parameters*/) {
 }
 
 VerbAction add_bridge_verb(Fields& parameters) {
-  const auto groups =
-      parameters.flag("by_key") ? MessageGroups::by_key : MessageGroups::by_publisher;
-  return [target = BridgeTarget(parameters), groups](const VerbCall& call) {
+  BridgeSpec spec = read_bridge(parameters);
+  if (parameters.flag("by_key")) spec.groups = MessageGroups::by_key;
+  if (const auto from = parameters.text_or_number("from")) {
+    spec.from = ReplayStart::parse(*from);
+    if (!spec.from) parameters.refuse("from", "must be " + std::string(node::replay_start_forms));
+  }
+  return [spec](const VerbCall& call) {
+    BridgeSpec named = spec;
+    named.group = call.group;
     const auto describe = [&hub = call.hub](const BridgeInfo& bridge) {
       return describe_bridge(bridge, hub.cluster);
     };
-    if (Queues* queues = gateway_for(call))
-      queues->add_bridge(call.group, target.queue, target.filter, groups, call.answer(describe));
+    if (Queues* queues = gateway_for(call)) queues->add_bridge(named, call.answer(describe));
   };
 }
 
 VerbAction remove_bridge_verb(Fields& parameters) {
   const auto unstored =
       parameters.flag("force") ? UnstoredMessages::discard : UnstoredMessages::keep;
-  return [target = BridgeTarget(parameters), unstored](const VerbCall& call) {
-    if (Queues* queues = gateway_for(call))
-      queues->remove_bridge(call.group, target.queue, target.filter, unstored, call.answer());
+  return [spec = read_bridge(parameters), unstored](const VerbCall& call) {
+    BridgeSpec named = spec;
+    named.group = call.group;
+    if (Queues* queues = gateway_for(call)) queues->remove_bridge(named, unstored, call.answer());
   };
 }
 

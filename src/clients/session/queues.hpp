@@ -41,10 +41,9 @@ class Queues {
   // There will be no answer. Messages that were on their way return to their queue.
   virtual void cancel(CallId id) = 0;
 
-  virtual void add_bridge(GroupName group, std::string queue, std::string filter,
-                          MessageGroups groups, detail::Completion<BridgeInfo> done) = 0;
-  virtual void remove_bridge(GroupName group, std::string queue, std::string filter,
-                             UnstoredMessages unstored, detail::Completion<> done) = 0;
+  virtual void add_bridge(BridgeSpec spec, detail::Completion<BridgeInfo> done) = 0;
+  virtual void remove_bridge(BridgeSpec spec, UnstoredMessages unstored,
+                             detail::Completion<> done) = 0;
   virtual void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) = 0;
 
   // The result of the verb of this name.

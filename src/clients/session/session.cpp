@@ -164,7 +164,10 @@ void Session::call(const Verb& verb, GroupName group, std::string token, Fields&
   if (verb.group_right == GroupRight::manage) done = with_manage_remedy(std::move(done));
   const VerbCall call{hub_, permissions_, std::move(group), std::move(token), std::move(done)};
   if (!verb.group_right) return action(call);
-  check(call.group, *verb.group_right, call.token, Freshness::current,
+  const bool publishes =
+      verb.has(Verb::has_direction) && bridge_direction(parameters) == BridgeDirection::to_group;
+  check(call.group, publishes ? GroupRight::publish : *verb.group_right, call.token,
+        Freshness::current,
         [call, action](error_code error) { error ? call.done(failure(error)) : action(call); });
 }
 

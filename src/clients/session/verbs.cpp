@@ -317,7 +317,7 @@ constexpr Verb verb_table[] = {
     {"purge", Verb::Kind::changes_group, Rights::admin, GroupRight::manage, purge_verb},
     {"bridges", Verb::Kind::reads_daemon, Rights::inspect, {}, bridges_verb},
     {"add-bridge", Verb::Kind::changes_group, Rights::admin, GroupRight::join, add_bridge_verb,
-     Verb::concerns_queue},
+     Verb::concerns_queue | Verb::has_direction},
     {"remove-bridge", Verb::Kind::changes_group, Rights::admin, std::nullopt, remove_bridge_verb,
      Verb::concerns_queue | Verb::maintains_daemon_groups},
     {"commit", Verb::Kind::changes_group, Rights::work, GroupRight::join, commit_verb},

@@ -5,6 +5,8 @@
 #include <optional>
 #include <span>
 
+#include <canopy/bridge.hpp>
+
 #include "clients/session/fields.hpp"
 #include "clients/session/hub.hpp"
 #include "clients/session/permissions.hpp"
@@ -38,6 +40,7 @@ struct Verb {
     concerns_queue = 1,
     maintains_daemon_groups = 2,  // needed to set up or repair the daemons' own groups
     filters_names = 4,            // a right with a pattern is enough, and limits the answer
+    has_direction = 8,            // a bridge into the group needs the right to publish instead
   };
 
   std::string_view name;
@@ -65,6 +68,7 @@ const Verb* find_verb(std::string_view name);
 std::string verb_names();
 
 // bridge_verbs.cpp
+BridgeDirection bridge_direction(Fields& parameters);
 VerbAction bridges_verb(Fields& parameters);
 VerbAction add_bridge_verb(Fields& parameters);
 VerbAction remove_bridge_verb(Fields& parameters);

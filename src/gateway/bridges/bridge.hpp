@@ -3,22 +3,16 @@
 
 #include <optional>
 
-#include <boost/asio/post.hpp>
-#include <boost/asio/prefer.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "base/number.hpp"
+#include "gateway/bridges/bridge_source.hpp"
 #include "gateway/bridges/bridges.hpp"
 #include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::detail {
-
-// Leaves the default creator to the node, because that of a client is its daemon's.
-inline GroupName relative_name(const GroupName& group, const std::string& cluster) {
-  return {group.name, group.creator == cluster ? "" : group.creator};
-}
 
 inline errc bridge_error(queue::ErrorCode code) {
   switch (code) {
@@ -73,7 +67,7 @@ struct Bridges::Bridge : Backlog {
   enum class Start : std::uint8_t {
     resume,     // after `position`
     now,        // the group has been created again, and the stand-in has the earlier messages
-    log_start,  // the group has got a log since the bridge was added
+    log_start,  // it has a `from`, or the group has got a log since the bridge was added
   };
 
   Bridge(Backlog begun, const boost::asio::any_io_executor& executor)
@@ -83,8 +77,8 @@ struct Bridges::Bridge : Backlog {
         commit_timer(executor),
         review_timer(executor) {}
 
-  // Stored until its first join. If the group may already have had a log, the cursor is then the
-  // Unix time of the bridge's addition, in milliseconds.
+  // Stored until its first join. The cursor then says where it starts in a log: that is its `from`,
+  // or the time of its addition if the group may already have had a log.
   static constexpr StreamPosition never_joined{0, 1};
   // In place of the cursor, once the bridge has had or counted all messages of a deleted group.
   static constexpr std::string_view group_deleted = "deleted";
@@ -106,9 +100,16 @@ struct Bridges::Bridge : Backlog {
     return !stand_in && start == Start::resume && durable::is_log_epoch(position.epoch);
   }
   bool has_position() const { return position != StreamPosition{} && position != never_joined; }
+  // A cursor before the first join is empty, a Unix time in milliseconds, or '#' and a position.
+  static std::string cursor_for(const ReplayStart& start) {
+    if (start.kind == ReplayStart::Kind::earliest) return {};
+    return (start.kind == ReplayStart::Kind::position ? "#" : "") + std::to_string(start.value);
+  }
   ReplayStart start_in_log() const {
-    const auto time = position == never_joined ? read_decimal<std::uint64_t>(cursor) : std::nullopt;
-    return time ? ReplayStart{ReplayStart::Kind::time, *time} : ReplayStart{};
+    const bool is_position = cursor.starts_with('#');
+    const auto value = read_decimal<std::uint64_t>(cursor.substr(is_position ? 1 : 0));
+    if (position != never_joined || !value) return {};
+    return {is_position ? ReplayStart::Kind::position : ReplayStart::Kind::time, *value};
   }
   bool has_consumer() const { return durable::is_log_epoch(position.epoch) && !cursor.empty(); }
   bool owes_commit() const {
@@ -185,16 +186,6 @@ struct Bridges::Bridge : Backlog {
   MonoTime progress_at;  // when it last took or passed on a message
   bool awaits_root = false;
 };
-
-// A call that completes on the executor.
-inline std::shared_ptr<gateway::Call> call_on(const boost::asio::any_io_executor& executor,
-                                              std::function<void(queue::Outcome)> done) {
-  return gateway::make_call(
-      [tracked = boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked),
-       done = std::move(done)](queue::Outcome outcome) mutable {
-        boost::asio::post(tracked, std::bind_front(std::move(done), std::move(outcome)));
-      });
-}
 
 // As the owner of the queue; then(self, outcome) comes with the lock.
 template <class Then>

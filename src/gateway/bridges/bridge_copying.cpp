@@ -1,4 +1,7 @@
 // The part of Bridges that takes messages from a subscription, and sends them to the queue.
+#include <boost/asio/post.hpp>
+#include <boost/asio/prefer.hpp>
+
 #include "gateway/bridges/bridge.hpp"
 #include "io/log.hpp"
 

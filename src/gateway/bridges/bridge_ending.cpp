@@ -5,9 +5,11 @@
 // They differ only in whether the bridge's record is erased. A bridge whose queue moves ends at
 // once, because the queue's next owner resumes after the last message that was stored.
 #include <future>
+#include <ranges>
 
 #include "base/error_cause.hpp"
 #include "gateway/bridges/bridge.hpp"
+#include "gateway/bridges/group_feeder.hpp"
 #include "io/log.hpp"
 
 namespace canopy::detail {
@@ -171,6 +173,8 @@ void Bridges::retire() {
   const std::lock_guard lock(mutex_);
   service_ = nullptr;
   pause_.reset();
+  host_->close();
+  end_feeders();
   for (const BridgePtr& bridge : all()) {
     let_backlog_wait(*bridge);
     queue_has_gone(bridge);
@@ -231,6 +235,8 @@ void Bridges::store_forwarded(queue::SendMulticasts action, const std::function<
 std::set<GroupName> Bridges::close() {
   const std::lock_guard lock(mutex_);
   is_closed_ = true;
+  feeders_end_ = std::chrono::steady_clock::now() + stop_patience;
+  for (const auto& [name, feeder] : feeders_) feeder->stop();
   std::set<GroupName> groups;
   for (const BridgePtr& bridge : all())
     if (!bridge->reads_log()) groups.insert(bridge->group);
@@ -245,7 +251,12 @@ bool Bridges::drain(std::chrono::steady_clock::time_point deadline) {
   const auto is_idle = [](const BridgePtr& one) {
     return one->backlog() == 0 && (!one->is_joined() || net::mono_now() >= one->linger_end);
   };
-  while (!std::ranges::all_of(all(), is_idle)) {
+  // A feeder's batch stays in its queue, so this wait only avoids duplicates.
+  const auto is_feeding = [this] {
+    return std::chrono::steady_clock::now() < feeders_end_ &&
+           !std::ranges::all_of(feeders_ | std::views::values, &GroupFeeder::is_over);
+  };
+  while (!std::ranges::all_of(all(), is_idle) || is_feeding()) {
     const auto now = std::chrono::steady_clock::now();
     if (now >= deadline) return false;
     progress_.wait_until(lock, std::min(deadline, now + review_interval));
@@ -257,6 +268,8 @@ void Bridges::stop(std::chrono::steady_clock::time_point deadline) {
   std::unique_lock lock(mutex_);
   is_closed_ = true;
   pause_.reset();
+  end_feeders();
+  host_->close();
   for (auto left = all(); !left.empty(); left = all()) {
     const BridgePtr& bridge = left.front();
     if (!bridge->reads_log()) {

@@ -45,8 +45,8 @@ auto precedes(const std::vector<Event>& events) {
 }  // namespace
 
 std::string Bridges::token_of(const Bridge& bridge) const {
-  const std::string_view token = tokens_.of(bridge.group);
-  return std::string(bridge.verbatim_token ? token : trim_blanks(token));
+  const std::string token = host_->token_of(bridge.group);
+  return bridge.verbatim_token ? token : std::string(trim_blanks(token));
 }
 
 JoinOptions Bridges::join_options(const Bridge& bridge) const {
@@ -90,7 +90,7 @@ void Bridges::join(const BridgePtr& bridge) {
 // Also for a subscription that has ended.
 void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
   if (error == errc::denied) {
-    const std::string_view token = tokens_.of(bridge->group);
+    const std::string token = host_->token_of(bridge->group);
     bridge->verbatim_token = !bridge->verbatim_token && token != trim_blanks(token);
     if (bridge->verbatim_token) return join(bridge);
   }

@@ -2,32 +2,25 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <set>
+#include <string>
+#include <vector>
 
 #include <canopy/bridge.hpp>
 #include <canopy/detail/initiate.hpp>
 
 #include "gateway/bridges/bridge_tokens.hpp"
-#include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::detail {
-
-// A bridge's filter is stored as the second line of its group's name. The choice of message groups
-// follows it.
-inline GroupName bridge_source(GroupName group, const std::string& filter,
-                               MessageGroups groups = MessageGroups::by_publisher) {
-  if ((group.name + filter).find('\n') != std::string::npos)
-    return {"\n", group.creator};  // invalid
-  if (!filter.empty()) group.name += '\n' + filter;
-  if (groups == MessageGroups::by_key) group.name += queue::by_key_suffix;
-  return group;
-}
 
 class BridgeSet {
  public:
   virtual ~BridgeSet() = default;
 
-  virtual void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) = 0;
+  // In both, `group` is a bridge_source().
+  virtual void add(GroupName group, const std::string& queue, std::optional<ReplayStart> from,
+                   Completion<BridgeInfo> done) = 0;
   virtual void remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
                       Completion<> done) = 0;
   virtual void list(Completion<std::vector<BridgeInfo>> done) = 0;

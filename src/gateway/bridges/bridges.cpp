@@ -1,7 +1,8 @@
-// The part of Bridges that adds, finds and lists them.
+// The part of Bridges that finds, lists and removes them.
 #include "gateway/bridges/bridges.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -9,12 +10,10 @@
 #include <boost/asio/strand.hpp>
 
 #include <canopy/error.hpp>
-#include <canopy/pattern.hpp>
 
-#include "base/error_text.hpp"
 #include "base/text.hpp"
-#include "base/text_reader.hpp"
 #include "gateway/bridges/bridge.hpp"
+#include "gateway/bridges/group_feeder.hpp"
 #include "storage/topic/api/call.hpp"
 
 namespace canopy::detail {
@@ -40,26 +39,10 @@ std::string shortened(std::string text) {
   return text + "...";
 }
 
-// The parts of a bridge_source().
-std::string without_key_suffix(std::string source) {
-  if (source.ends_with(queue::by_key_suffix))
-    source.resize(source.size() - queue::by_key_suffix.size());
-  return source;
-}
-std::string name_in(const std::string& source) { return source.substr(0, source.find('\n')); }
-std::string filter_in(const std::string& source) {
-  return without_key_suffix(source).erase(0, name_in(source).size() + 1);
-}
-
-bool is_valid_source(const std::string& source) {
-  return is_valid_name(name_in(source)) &&
-         (filter_in(source).empty() || pattern_error(filter_in(source)).empty());
-}
-
 Backlog empty_backlog(const queue::Bridge& known, const std::string& cluster) {
   Backlog backlog;
   backlog.name = known.name;
-  backlog.group = {name_in(known.name.group.name), known.name.group.creator};
+  backlog.group = group_of(known.name);
   backlog.shown_group = shown_name(backlog.group, cluster);
   backlog.position = known.position;
   backlog.cursor = known.cursor;
@@ -80,17 +63,22 @@ std::optional<queue::QueueName> bridged_queue(const std::string& queue,
 
 Bridges::Bridges(NodeRef node, asio::any_io_executor executor, gateway::Service& service,
                  gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark,
-                 bool is_on_client)
+                 bool is_on_client, gateway::Service* router)
     : node_(std::move(node)),
       executor_(std::move(executor)),
       in_order_(asio::make_strand(executor_)),
       place_(std::move(place)),
       cluster_(std::move(cluster)),
+      host_(std::make_shared<BridgeHost>(node_, executor_, router != nullptr ? *router : service,
+                                         place_, cluster_)),
       mark_(std::move(mark)),
       is_on_client_(is_on_client),
       service_(&service) {}
 
-Bridges::~Bridges() = default;
+Bridges::~Bridges() {
+  host_->close();
+  end_feeders();
+}
 
 void Bridges::later(const BridgePtr& bridge, asio::steady_timer& timer,
                     std::chrono::milliseconds pause, Step step) {
@@ -106,45 +94,6 @@ std::optional<queue::BridgeName> Bridges::name_of(const GroupName& group,
   if (!named) return std::nullopt;
   return queue::BridgeName{std::move(*named),
                            {group.name, group.creator.empty() ? cluster_ : group.creator}};
-}
-
-void Bridges::add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) {
-  auto operation = Add::start(executor_, std::move(done));
-  const std::lock_guard lock(mutex_);
-  if (service_ == nullptr || is_closed_) return operation->fail(errc::shutting_down);
-  auto name = name_of(group, queue);
-  if (!name) return operation->fail(errc::no_such_queue);
-  if (!is_valid_source(name->group.name) || !is_valid_name(name->group.creator))
-    return operation->fail(errc::bad_name);
-  // Either answer comes after that of start(), so store() knows the existing bridges.
-  ask(is_hidden(name->queue) ? queue::Action(topic::internal_call("OpenBridgeInbox", name->queue))
-                             : queue::Action(queue::ListBridges{}),
-      [operation, name](Bridges& self, const queue::Outcome& outcome) {
-        if (outcome.has_error()) return operation->fail(bridge_error(outcome.error().code));
-        self.store(*name, operation);
-      });
-}
-
-void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operation) {
-  const std::string group = name_in(name.group.name);
-  if (const BridgePtr existing = find(name))
-    name = existing->name;
-  else if (looks_like_pattern(group) || trim_blanks(group) != group)
-    return operation->fail(with_text(
-        errc::bad_name, ErrorCause::none,
-        "a bridge copies one group, whose name has no wildcard and no surrounding space. To copy "
-        "many names, bridge a durable group that has them as --subjects"));
-  ask(queue::AddBridge{std::move(name)}, [operation](Bridges& self, const queue::Outcome& outcome) {
-    if (outcome.has_error()) return operation->fail(bridge_error(outcome.error().code));
-    const BridgePtr bridge = self.ensure(get<queue::Bridge>(*outcome));
-    // A stored bridge fails its first attempt if the gateway is opened before the node starts.
-    const bool is_retrying = bridge->membership == Bridge::Membership::retrying;
-    if (bridge->is_joined() || (!bridge->problem.empty() && !is_retrying)) {
-      operation->complete({}, self.info(*bridge));
-    } else {
-      bridge->additions.push_back(operation);
-    }
-  });
 }
 
 void Bridges::remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
@@ -163,10 +112,14 @@ void Bridges::remove(GroupName group, const std::string& queue, UnstoredMessages
           bridge->unstored = unstored;
           return self.finish(bridge);
         }
-        // The store says whether the queue or only the bridge is missing.
-        self.ask(queue::RemoveBridge{*name}, [operation](Bridges&, const queue::Outcome& outcome) {
-          outcome ? operation->complete({}) : operation->fail(bridge_error(outcome.error().code));
-        });
+        // This removes a feeder. Otherwise, it says whether the queue or only the bridge is
+        // missing.
+        self.ask(queue::RemoveBridge{*name},
+                 [operation, name](Bridges& owner, const queue::Outcome& outcome) {
+                   if (!outcome) return operation->fail(bridge_error(outcome.error().code));
+                   owner.end_feeder(*name);
+                   operation->complete({});
+                 });
       });
 }
 
@@ -179,28 +132,33 @@ void Bridges::list(Completion<std::vector<BridgeInfo>> done) {
     const auto& known = get<queue::ListBridgesResult>(*outcome).bridges;
     self.reconcile(known);
     const auto timer = std::make_shared<asio::steady_timer>(self.in_order_, listing_wait_max);
-    std::vector<BridgePtr> listed;
-    listed.reserve(known.size());
-    for (const queue::Bridge& bridge : known) listed.push_back(self.bridges_.at(bridge.name));
+    // The checks own the timer, so the end of the last one cancels it.
+    self.check_logs(timer);
+    std::vector<std::function<BridgeInfo()>> listed;
+    for (const queue::Bridge& one : known) {
+      if (feeds_group(one.name)) {
+        const FeederPtr feeder = self.feeders_.at(one.name);
+        feeder->measure_backlog(timer);
+        listed.emplace_back([&self, one, feeder] { return self.info(one, *feeder); });
+      } else {
+        const BridgePtr bridge = self.bridges_.at(one.name);
+        self.check_topic(bridge, timer);
+        listed.emplace_back([&self, bridge] { return self.info(*bridge); });
+      }
+    }
     timer->async_wait([owner = self.shared_from_this(), listed, operation](error_code) {
       const std::lock_guard answering(owner->mutex_);
       std::vector<BridgeInfo> infos;
       infos.reserve(listed.size());
-      for (const BridgePtr& bridge : listed) infos.push_back(owner->info(*bridge));
+      for (const auto& describe : listed) infos.push_back(describe());
       operation->complete({}, std::move(infos));
     });
-    // The checks own the timer, so the end of the last one cancels it.
-    self.check_logs(timer);
-    for (const BridgePtr& bridge : listed) self.check_topic(bridge, timer);
   });
 }
 
 // --- Which there are ---
 
-void Bridges::set_tokens(node::BridgeTokens tokens) {
-  const std::lock_guard lock(mutex_);
-  tokens_ = std::move(tokens);
-}
+void Bridges::set_tokens(node::BridgeTokens tokens) { host_->set_tokens(std::move(tokens)); }
 
 void Bridges::start(std::shared_ptr<PublishPause> pause) {
   const std::lock_guard lock(mutex_);
@@ -256,14 +214,41 @@ Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   return bridge;
 }
 
+// A feeder that is over has lost its bridge, which has then been added again.
+Bridges::FeederPtr Bridges::ensure_feeder(const queue::BridgeName& name) {
+  if (feeders_.contains(name) && feeders_.at(name)->is_over()) end_feeder(name);
+  FeederPtr& feeder = feeders_[name];
+  if (feeder) return feeder;
+  feeder = std::make_shared<GroupFeeder>(host_, name);
+  is_closed_ ? feeder->stop() : feeder->start();
+  return feeder;
+}
+
+void Bridges::end_feeder(const queue::BridgeName& name) {
+  const auto entry = feeders_.extract(name);
+  if (entry.empty()) return;
+  entry.mapped()->stop();
+  counted_ += entry.mapped()->counted();
+}
+
+void Bridges::end_feeders() {
+  while (!feeders_.empty()) end_feeder(feeders_.begin()->first);
+}
+
 // A queue that was deleted or has moved took its bridges along.
 void Bridges::reconcile(const std::vector<queue::Bridge>& known) {
   std::map<queue::BridgeName, BridgePtr> gone = bridges_;
+  std::map<queue::BridgeName, FeederPtr> gone_feeders = feeders_;
   for (const queue::Bridge& bridge : known) {
-    ensure(bridge);
+    if (feeds_group(bridge.name))
+      ensure_feeder(bridge.name);
+    else
+      ensure(bridge);
     gone.erase(bridge.name);
+    gone_feeders.erase(bridge.name);
   }
   for (const auto& [name, bridge] : gone) queue_has_gone(bridge);
+  for (const auto& [name, feeder] : gone_feeders) end_feeder(name);
   pause_.reset();
 }
 
@@ -303,18 +288,32 @@ void Bridges::check_topic(const BridgePtr& bridge, const std::shared_ptr<void>& 
       });
 }
 
-BridgeInfo Bridges::info(const Bridge& bridge) const {
+BridgeInfo Bridges::info(const queue::BridgeName& name) const {
   BridgeInfo info;
-  info.group = bridge.group;
-  info.filter = bridge.filter;
-  info.by_key = bridge.name.group.name.ends_with(queue::by_key_suffix);
-  info.backlog = bridge.backlog() + bridge.topic_backlog;
-  info.queue = bridge.name.queue.name;
-  info.queue_url = gateway::queue_url(bridge.name.queue, place_);
-  if (const auto target = topic::topic_of_queue(bridge.name.queue)) {
+  info.group = group_of(name);
+  info.queue = name.queue.name;
+  info.queue_url = gateway::queue_url(name.queue, place_);
+  if (const auto target = topic::topic_of_queue(name.queue)) {
     info.queue = "topic:" + target->name;
     info.queue_url = target->arn();
   }
+  return info;
+}
+
+BridgeInfo Bridges::info(const queue::Bridge& known, const GroupFeeder& feeder) const {
+  BridgeInfo info = this->info(known.name);
+  info.direction = BridgeDirection::to_group;
+  info.counts = known.counts;
+  feeder.describe(info);
+  info.problem = shortened(info.problem);
+  return info;
+}
+
+BridgeInfo Bridges::info(const Bridge& bridge) const {
+  BridgeInfo info = this->info(bridge.name);
+  info.filter = bridge.filter;
+  info.by_key = bridge.name.group.name.ends_with(queue::by_key_suffix);
+  info.backlog = bridge.backlog() + bridge.topic_backlog;
   info.joined = bridge.is_joined();
   info.problem = shortened(bridge.problem.empty() ? bridge.log_problem : bridge.problem);
   info.counts = bridge.counts;
@@ -324,7 +323,9 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
 
 BridgeCounts Bridges::counted() const {
   const std::lock_guard lock(mutex_);
-  return counted_;
+  BridgeCounts sum = counted_;
+  for (const auto& [name, feeder] : feeders_) sum += feeder->counted();
+  return sum;
 }
 
 }  // namespace canopy::detail

@@ -10,6 +10,8 @@
 // queue unavailable is sent again until it is taken: what a command has sent
 // already is left out. A group that cannot be joined is tried again, too.
 //
+// A bridge in the other direction is a GroupFeeder, which this class only starts and stops.
+//
 // Thread-safe. Only drain() and stop() block. Handlers run on the node's executor, which has to
 // outlive this, and count as its work.
 #pragma once
@@ -21,6 +23,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -33,6 +36,7 @@
 
 #include "gateway/aws/queue_url.hpp"
 #include "gateway/bridges/backlog_mark.hpp"
+#include "gateway/bridges/bridge_host.hpp"
 #include "gateway/bridges/bridge_set.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/bridges/local_publishes.hpp"
@@ -44,6 +48,8 @@
 
 namespace canopy::detail {
 
+class GroupFeeder;
+
 // The queue that a bridge's name or URL means.
 std::optional<queue::QueueName> bridged_queue(const std::string& queue,
                                               const gateway::Place& place);
@@ -52,9 +58,10 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
  public:
   // `place` says whose queues are meant by a name, and what their URLs begin with;
   // `cluster` the creator of groups that name none. `mark` is null if bridges are not stored.
+  // `router` reaches all queues, if `service` is only one partition of them.
   Bridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& service,
           gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark,
-          bool is_on_client = false);
+          bool is_on_client = false, gateway::Service* router = nullptr);
   ~Bridges() override;
 
   // What they show from the next join on.
@@ -63,7 +70,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void start(std::shared_ptr<PublishPause> pause);
   void start(std::shared_ptr<PublishPause> pause, const std::vector<queue::Bridge>& known);
 
-  void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
+  void add(GroupName group, const std::string& queue, std::optional<ReplayStart> from,
+           Completion<BridgeInfo> done) override;
   void remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
               Completion<> done) override;
   void list(Completion<std::vector<BridgeInfo>> done) override;
@@ -90,7 +98,13 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
  private:
   struct Bridge;
   using BridgePtr = std::shared_ptr<Bridge>;
+  using FeederPtr = std::shared_ptr<GroupFeeder>;
   using Add = node::Operation<BridgeInfo>;
+  struct Addition {
+    queue::BridgeName name;
+    std::optional<ReplayStart> from;
+    std::shared_ptr<Add> operation;
+  };
 
   // --- With the lock. ---
   template <class Use>
@@ -103,13 +117,23 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void later(const BridgePtr& bridge, boost::asio::steady_timer& timer,
              std::chrono::milliseconds pause, Step step);
 
+  // bridge_adding.cpp
+  void admit(const Addition& addition);
+  void check_start(const Addition& addition);
+  void check_loop(const Addition& addition);
+  void store(const Addition& addition);
+
   // bridges.cpp
-  void store(queue::BridgeName name, const std::shared_ptr<Add>& operation);
   BridgePtr find(queue::BridgeName name) const;
   std::vector<BridgePtr> all() const;
   BridgePtr ensure(const queue::Bridge& known);
+  FeederPtr ensure_feeder(const queue::BridgeName& name);
+  void end_feeder(const queue::BridgeName& name);
+  void end_feeders();
   void reconcile(const std::vector<queue::Bridge>& known);
+  BridgeInfo info(const queue::BridgeName& name) const;
   BridgeInfo info(const Bridge& bridge) const;
+  BridgeInfo info(const queue::Bridge& known, const GroupFeeder& feeder) const;
   void check_logs(const std::shared_ptr<void>& listing);
   void check_topic(const BridgePtr& bridge, const std::shared_ptr<void>& listing);
 
@@ -162,6 +186,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   const boost::asio::any_io_executor in_order_;  // of the queues' outcomes
   const gateway::Place place_;
   const std::string cluster_;
+  const std::shared_ptr<BridgeHost> host_;
   const std::shared_ptr<BacklogMark> mark_;
   const bool is_on_client_;  // so a daemon has the subscriptions, and part of their backlog
 
@@ -171,9 +196,10 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   bool is_closed_ = false;
   std::shared_ptr<PublishPause> pause_;  // until the stored bridges are known
   std::condition_variable progress_;     // for drain()
-  node::BridgeTokens tokens_;
   std::map<queue::BridgeName, BridgePtr> bridges_;
-  std::weak_ptr<const std::uint64_t> log_checks_;  // alive while a round runs
+  std::map<queue::BridgeName, FeederPtr> feeders_;
+  std::chrono::steady_clock::time_point feeders_end_;  // drain() waits for them until then
+  std::weak_ptr<const std::uint64_t> log_checks_;      // alive while a round runs
   std::uint64_t log_check_rounds_ = 0;
   BridgeCounts counted_;
   net::LogLimit log_;

@@ -17,10 +17,6 @@ struct BridgeReport {
   std::vector<BridgeInfo> bridges;
 };
 
-void add_counts(BridgeCounts& sum, const BridgeCounts& more) {
-  for_each_count([&](const char*, auto count) { sum.*count += more.*count; });
-}
-
 // Listing bridges also starts the new ones and ends those that are gone.
 void ignore_list(error_code /*error*/, const std::vector<BridgeInfo>& /*bridges*/) {}
 
@@ -32,6 +28,7 @@ struct ClusterBridges::Order {
   Verb verb = Verb::list;
   GroupName group;
   std::string queue;  // with `feed`, the packed SendMulticasts instead
+  std::optional<ReplayStart> from = {};
 };
 
 class ClusterBridges::OfPartition final : public node::Extension {
@@ -76,7 +73,7 @@ class ClusterBridges::OfPartition final : public node::Extension {
         report(error == errc{} ? error_code() : error, {});
       });
     } else if (order.verb == Order::Verb::add)
-      bridges.add(order.group, order.queue,
+      bridges.add(order.group, order.queue, order.from,
                   [report](error_code error, const BridgeInfo& info) { report(error, {info}); });
     else if (order.verb == Order::Verb::remove || order.verb == Order::Verb::discard)
       bridges.remove(
@@ -93,7 +90,8 @@ class ClusterBridges::OfPartition final : public node::Extension {
 };
 
 std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local) {
-  auto running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
+  auto running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_, false,
+                                           &all_queues_);
   running->join_cluster(waiting_);
   return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
@@ -126,8 +124,9 @@ void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Or
       }));
 }
 
-void ClusterBridges::add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) {
-  send(bridged_queue(queue, place_), {Order::Verb::add, std::move(group), queue},
+void ClusterBridges::add(GroupName group, const std::string& queue, std::optional<ReplayStart> from,
+                         Completion<BridgeInfo> done) {
+  send(bridged_queue(queue, place_), {Order::Verb::add, std::move(group), queue, from},
        [operation = node::Operation<BridgeInfo>::start(executor_, std::move(done))](
            error_code error, const auto& infos) {
          operation->complete(error, infos.empty() ? BridgeInfo() : infos.front());
@@ -171,7 +170,7 @@ void ClusterBridges::reconcile() {
   if (router_ == nullptr) return;
   std::erase_if(running_, [this](const auto& bridges) {
     if (!bridges->is_over()) return false;
-    add_counts(counted_before_, bridges->counted());
+    counted_before_ += bridges->counted();
     return true;
   });
   for (const auto& bridges : running_) bridges->list(&ignore_list);
@@ -186,7 +185,7 @@ void ClusterBridges::set_tokens(node::BridgeTokens tokens) {
 BridgeCounts ClusterBridges::counted() const {
   const std::lock_guard lock(mutex_);
   BridgeCounts sum = counted_before_;
-  for (const auto& bridges : running_) add_counts(sum, bridges->counted());
+  for (const auto& bridges : running_) sum += bridges->counted();
   return sum;
 }
 

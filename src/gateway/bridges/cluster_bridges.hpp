@@ -21,6 +21,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
         cluster_(std::move(cluster)),
         mark_(std::move(mark)),
         waiting_(std::make_shared<WaitingBridges>(cluster_, mark_)),
+        all_queues_(router),
         router_(&router) {}
 
   // Runs the bridges of one partition. It must not outlive this object.
@@ -31,7 +32,8 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   void reconcile();
   void reconcile_at(const queue::QueueName& queue);
 
-  void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
+  void add(GroupName group, const std::string& queue, std::optional<ReplayStart> from,
+           Completion<BridgeInfo> done) override;
   void remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
               Completion<> done) override;
   void list(Completion<std::vector<BridgeInfo>> done) override;
@@ -55,6 +57,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   const std::string cluster_;
   const std::shared_ptr<BacklogMark> mark_;
   const std::shared_ptr<WaitingBridges> waiting_;
+  gateway::Service& all_queues_;  // for the partitions' bridges, which stop with this object
 
   mutable std::mutex mutex_;
   gateway::Service* router_;  // null once stopped

@@ -5,9 +5,10 @@
 #include <canopy/error.hpp>
 
 #include "base/error_cause.hpp"
+#include "base/text/own_headers.hpp"
+#include "gateway/bridges/group_content.hpp"
 #include "io/entropy.hpp"
 #include "node/diagnostics/missing_groups_query.hpp"
-#include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::node {
 
@@ -17,24 +18,6 @@ using boost::system::error_code;
 
 bool is_unknown_group(const error_code& error) {
   return error == errc::no_such_group && error_cause(error) != ErrorCause::deleted;
-}
-
-// A raw copy of a bridged message gets its original payload back.
-Payload group_content(const topic::Delivery& delivery, Headers& headers) {
-  std::optional<std::string> decoded;
-  headers = {{std::string(trail_header), delivery.trail}};
-  for (const auto& [name, attribute] : delivery.content.attributes) {
-    if (name == queue::encoding_attribute && attribute.value == "base64") {
-      decoded = queue::decode_payload(delivery.content.body.view());
-      if (decoded) continue;
-    }
-    headers.emplace_back(name, attribute.value);
-  }
-  // A bridge with --by-key turns this into the message group again.
-  const auto& group = delivery.content.group_id;
-  if (group && !delivery.content.attributes.contains(std::string(key_header)))
-    headers.emplace_back(key_header, *group);
-  return Payload(decoded ? std::string_view(*decoded) : delivery.content.body.view());
 }
 
 class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
@@ -74,7 +57,10 @@ class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
     for (std::size_t i = 0; i < batch_.deliveries.size(); ++i) {
       // A durable group recognizes a repeat after a crash. Several subscriptions may feed one log.
       options.id = batch_.subscription_arn + '/' + batch_.deliveries[i].message_id;
-      const Payload payload = group_content(batch_.deliveries[i], options.headers);
+      options.headers = {{std::string(trail_header), batch_.deliveries[i].trail}};
+      const auto& content = batch_.deliveries[i].content;
+      const Payload payload = detail::group_content(content.body.view(), content.attributes,
+                                                    content.group_id, options.headers);
       node_.publish(GroupName(group_), payload, PublishOptions(options),
                     std::bind_front(&GroupDelivery::on_published, shared_from_this(), i));
     }

@@ -256,7 +256,10 @@ class Node:
 
     def add_bridge(self, group: str, queue: str, *, timeout: float | None = 30,
                    **options: Unpack[BridgeOptions]) -> None:
-        """Feeds a queue of this node's gateway from a group. Adding it again changes nothing."""
+        """Feeds a queue of this node's gateway from a group. Adding it again changes nothing.
+
+        With `to_group=True`, the queue feeds the group instead.
+        """
         self._change_bridge(lib.canopy_start_bridge_add, group, queue, timeout, options).run()
 
     def remove_bridge(self, group: str, queue: str, *, timeout: float | None = 30,

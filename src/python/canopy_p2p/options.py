@@ -106,11 +106,14 @@ class CheckFilesOptions(GroupOptions, total=False):
 class BridgeOptions(TypedDict, total=False):
     filter: Text
     by_key: Flag
+    from_: Position
+    to_group: Flag
 
 
 class RemoveBridgeOptions(TypedDict, total=False):
     filter: Text
     force: Flag
+    to_group: Flag
 
 
 class ClientOptions(TypedDict, total=False):

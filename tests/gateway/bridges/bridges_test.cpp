@@ -105,7 +105,7 @@ class BridgesTest : public testing::Test {
 
   BridgeInfo add(const GroupName& group, const std::string& queue) {
     std::optional<BridgeInfo> added;
-    bridges_->add(group, queue, [&added](error_code error, BridgeInfo info) {
+    bridges_->add(group, queue, {}, [&added](error_code error, BridgeInfo info) {
       EXPECT_FALSE(error) << error.message();
       added = std::move(info);
     });

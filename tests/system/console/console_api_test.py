@@ -57,6 +57,21 @@ class ConsoleApi(WebCase):
             self.assert_refused(self.a.call(group_path("own.a", f"{verb}?queue=jobs"), "",
                                             token=SCOPED), 403, "not limited to a pattern")
 
+    def test_a_bridge_into_a_group_needs_the_right_to_publish(self):
+        token, entry = self.group_token("guarded")
+        self.a.cli("create", "guarded", "--allow-publish", entry)
+        self.act("CreateQueue", QueueName="source")
+        path = group_path("guarded", "add-bridge?queue=source&direction=to_group")
+        self.assert_refused(self.a.call(path, ""), 403, "access list")
+        added = self.a.ok(path, "", headers={"Canopy-Group-Token": token})
+        self.assertEqual((added["direction"], added["joined"]), ("to_group", True))
+        for query, status, text in (("", 409, "loop"), ("&direction=up", 400, "to_group"),
+                                    ("&from=soon", 400, "earliest")):
+            self.assert_refused(
+                self.a.call(group_path("guarded", f"add-bridge?queue=source{query}"), ""),
+                status, text)
+        self.a.ok(group_path("guarded", "remove-bridge?queue=source&direction=to_group"), "")
+
     def test_only_an_admin_acts_on_queues_and_topics(self):
         for token in (*(right for right in TOKENS if right != "admin"), SCOPED):
             for action in ("CreateQueue", "DeleteQueue", "SetQueueAttributes", "SNS.Subscribe"):

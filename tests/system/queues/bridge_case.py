@@ -71,6 +71,11 @@ def publish_numbers(daemon, group, count):
     return bodies
 
 
+def message_at(daemon, group, position):
+    lines = daemon.cli("--json", "join", group, "--from", position, "--count", 1).splitlines()
+    return json.loads(lines[-1])
+
+
 def bridge(gateway, group, mode=None, queue=None):
     """By default, the queue has the group's name."""
     if mode:

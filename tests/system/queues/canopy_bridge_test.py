@@ -67,14 +67,15 @@ class BridgeTest(DaemonCase):
                          f"bridged {self.name} to {url}\n")
         self.assertEqual(self.complaint, "")
         said = {"group": self.name, "creator": "canopy", "queue": self.name, "url": url,
-                "joined": True, "sent": 0, **NOTHING}
+                "direction": "to_queue", "joined": True, "sent": 0, **NOTHING}
         # Again, by other names for the same.
-        self.assertEqual(self.ask("bridge", "add", f"{self.name}@canopy", url), said)
+        self.assertEqual(self.ask("bridge", "add", f"{self.name}@canopy", url),
+                         said | {"existed": True})
         self.assertEqual(self.bridge(), said)
         self.publish("-", "--lines", data=b"a\nb\nc\n")
         until(lambda: self.bridge()["sent"] == 3, "three messages")
         lines = [line.split() for line in self.output("bridge", "list").splitlines()]
-        self.assertEqual(lines[0], ["GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE",
+        self.assertEqual(lines[0], ["SOURCE", "TARGET", "SENT", "DUPLICATES", "LATE",
                                     "LOST", "REFUSED", "BACKLOG", "STATE"])
         self.assertIn([self.name, self.name, "3", "0", "0", "0", "0", "0", "joined"], lines)
         self.assertEqual(self.output("bridge", "remove", self.name, self.name),

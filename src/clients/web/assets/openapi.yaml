@@ -402,7 +402,7 @@ paths:
   /v1/bridges:
     get:
       operationId: listBridges
-      summary: List the bridges from groups into queues and topics
+      summary: List the bridges between groups and queues or topics
       x-right: inspect
       responses:
         "200":
@@ -417,7 +417,10 @@ paths:
   /v1/groups/{name}/add-bridge:
     post:
       operationId: addBridge
-      summary: Feed a queue or topic from a group that the caller may join
+      summary: Feed a queue or topic from a group, or a group from a queue
+      description: >-
+        The caller must be allowed to join the group, or with `to_group` to publish to it. A bridge
+        that would close a loop gets status 409.
       x-right: admin
       parameters:
         - *group
@@ -427,6 +430,15 @@ paths:
           in: query
           required: true
           description: A queue's name or URL, `topic:NAME`, or a topic's ARN.
+          schema: {type: string}
+        - &bridgeDirection
+          name: direction
+          in: query
+          description: With `to_group`, the queue feeds the group.
+          schema: {type: string, enum: [to_queue, to_group]}
+        - name: from
+          in: query
+          description: Where a new bridge starts in a durable group, as for a subscription.
           schema: {type: string}
         - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
         - name: by_key
@@ -445,6 +457,7 @@ paths:
         - *group
         - *groupToken
         - *bridgeQueue
+        - *bridgeDirection
         - *bridgeFilter
         - name: force
           in: query
@@ -1058,6 +1071,8 @@ components:
         group: {type: string}
         queue: {type: string, description: "The queue's name, or `topic:NAME`."}
         url: {type: string, description: The queue's URL or the topic's ARN.}
+        direction: {type: string, enum: [to_queue, to_group]}
+        existed: {type: boolean, description: Present if `add-bridge` has changed nothing.}
         filter: {type: string}
         joined: {type: boolean}
         problem: {type: string, description: Empty if it works.}

@@ -13,6 +13,7 @@
 #include "canopy/output/reports.hpp"
 #include "canopy/output/values.hpp"
 #include "node/client/verb_results.hpp"
+#include "node/convert/replay_text.hpp"
 
 namespace canopy::tools {
 
@@ -20,9 +21,22 @@ namespace json = boost::json;
 
 namespace {
 
+// No queue's name has a colon, so a target with this prefix can only be a group.
+constexpr std::string_view group_target_prefix = "group:";
+
 struct BridgeCommand {
-  std::string group;
-  std::string queue;  // a name or URL
+  bool feeds_group() const { return target.starts_with(group_target_prefix); }
+  std::string group() const {
+    return feeds_group() ? target.substr(group_target_prefix.size()) : source;
+  }
+  // A name or URL.
+  const std::string& queue() const { return feeds_group() ? source : target; }
+  std::string shown_source() const { return feeds_group() ? name_of(source) : source; }
+  std::string shown_target() const { return feeds_group() ? target : name_of(target); }
+
+  std::string source;
+  std::string target;
+  std::string from;
   std::string filter;
   std::string token_file;
   bool by_key = false;
@@ -48,8 +62,8 @@ std::string with_filter(const std::string& group, const std::string& filter) {
 }
 
 // With what to do about it, which depends on the names.
-[[noreturn]] void throw_of_bridge(const Failure& failure, const std::string& group,
-                                  const std::string& queue) {
+[[noreturn]] void throw_of_bridge(const Failure& failure, const BridgeCommand& command) {
+  const std::string& queue = command.queue();
   switch (static_cast<errc>(failure.code())) {
     case errc::no_such_queue:
       if (queue.starts_with("topic:") || queue.find(":sns:") != std::string::npos)
@@ -62,10 +76,11 @@ std::string with_filter(const std::string& group, const std::string& filter) {
                                 name_of(queue)),
                     failure);
     case errc::no_such_bridge:
-      throw Failure(fmt::format("there is no bridge from {} to {}: see `canopy bridge list`, and "
-                                "give the bridge's --filter if it has one",
-                                group, name_of(queue)),
-                    failure);
+      throw Failure(
+          fmt::format("there is no bridge from {} to {}: see `canopy bridge list`, and "
+                      "give the bridge's --filter if it has one",
+                      with_filter(command.shown_source(), command.filter), command.shown_target()),
+          failure);
     case errc::limit:
       throw Failure("the daemon's bridge limit is reached: remove one with `canopy bridge remove`",
                     failure);
@@ -75,29 +90,34 @@ std::string with_filter(const std::string& group, const std::string& filter) {
 
 json::object call_for_bridge(const Context& context, const char* verb, const BridgeCommand& command,
                              json::object parameters, const std::string& token = {}) {
-  require_utf8("the queue", command.queue);
-  parameters["queue"] = command.queue;
+  require_utf8("the queue", command.queue());
+  parameters["queue"] = command.queue();
+  if (command.feeds_group()) parameters["direction"] = "to_group";
+  if (!command.from.empty()) parameters["from"] = command.from;
   parameters["filter"] = command.filter;
   try {
-    return call_verb(context, verb, parse_group(command.group), token, parameters);
+    return call_verb(context, verb, parse_group(command.group()), token, parameters);
   } catch (const Failure& failure) {
-    throw_of_bridge(failure, with_filter(command.group, command.filter), command.queue);
+    throw_of_bridge(failure, command);
   }
 }
 
 std::string state_of(const json::value& bridge) {
   if (std::string problem = text_in(bridge, "problem"); !problem.empty()) return problem;
+  if (bridge.at("direction") == "to_group") return "running";
   return bridge.at("joined").as_bool() ? "joined" : "joining";
 }
 
 std::string bridges_table(const json::array& bridges) {
   std::vector<std::vector<std::string>> rows{
-      {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "LOST", "REFUSED", "BACKLOG", "STATE"}};
+      {"SOURCE", "TARGET", "SENT", "DUPLICATES", "LATE", "LOST", "REFUSED", "BACKLOG", "STATE"}};
   for (const json::value& bridge : bridges) {
     // A name alone means the daemon's region, also to `bridge remove`.
     std::vector<std::string> cells{
         with_filter(text_in(bridge, "group"), text_in(bridge, "filter")),
         text_in(bridge, names_region(text_in(bridge, "url")) ? "url" : "queue")};
+    if (bridge.at("direction") == "to_group")
+      cells = {cells[1], std::string(group_target_prefix) + cells[0]};
     for (const char* count : {"sent", "duplicates", "late", "lost", "refused", "backlog"})
       cells.push_back(std::to_string(listed_number(bridge, count)));
     cells.push_back(state_of(bridge));
@@ -116,22 +136,26 @@ int run_bridge_add(Context& context, const BridgeCommand& command) {
         "this bridge exists without --by-key: remove it with `canopy bridge remove` first");
   const std::string url = text_in(bridge, "url");
   context.report(bridge_json(context, bridge),
-                 fmt::format("bridged {} to {}\n", command.group, url));
-  tell_of_another_host(command.queue, url);
-  warn_of_idle_filter(context, command.group, {}, command.filter);
+                 command.feeds_group() ? fmt::format("bridged {} to {}\n", url, command.target)
+                                       : fmt::format("bridged {} to {}\n", command.source, url));
+  tell_of_another_host(command.queue(), url);
+  warn_of_idle_filter(context, command.group(), {}, command.filter);
+  if (!command.from.empty() && bridge.as_object().contains("existed"))
+    complain("the bridge exists and keeps its position: for --from to apply, remove it first");
   if (!bridge.at("joined").as_bool())
-    complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}", command.group,
-                         state_of(bridge)));
+    complain(fmt::format("the daemon has not joined {} yet and will keep trying: {}",
+                         command.group(), state_of(bridge)));
   else if (const std::string problem = text_in(bridge, "problem"); !problem.empty())
-    complain(fmt::format("{}: {}", command.group, problem));
+    complain(fmt::format("{}: {}", command.group(), problem));
   return 0;
 }
 
 int run_bridge_remove(Context& context, const BridgeCommand& command) {
   call_for_bridge(context, "remove-bridge", command, {{"force", command.force}});
-  const std::string queue = name_of(command.queue);
-  context.report({{"removed", json::object{{"group", command.group}, {"queue", queue}}}},
-                 fmt::format("removed the bridge from {} to {}\n", command.group, queue));
+  context.report(
+      {{"removed", json::object{{"group", command.group()}, {"queue", name_of(command.queue())}}}},
+      fmt::format("removed the bridge from {} to {}\n", command.shown_source(),
+                  command.shown_target()));
   return 0;
 }
 
@@ -145,8 +169,13 @@ int run_bridge_list(Context& context) {
 }
 
 void add_bridge_names(Command& command, BridgeCommand& given) {
-  add_group(command, given.group);
-  command.option("queue", given.queue, "Name or URL, or topic:NAME").required().value_name("QUEUE");
+  command.option("source", given.source, "A group, or a queue if the target is a group")
+      .required()
+      .value_name("SOURCE");
+  command.option("target", given.target, "A queue, topic:NAME or group:NAME")
+      .required()
+      .value_name("TARGET");
+  command.check([&given] { parse_group(given.group()); });
   command
       .option("--filter", given.filter,
               "Of a durable group with --subjects, only the names that match")
@@ -156,53 +185,65 @@ void add_bridge_names(Command& command, BridgeCommand& given) {
 
 void declare_bridge(Command& command) {
   command.footer(
-      "A bridge copies each message of a group into a queue. The daemon needs a gateway, and\n"
-      "stores its bridges with its queues: canopyd --gateway 127.0.0.1:9324 --data DIR.\n\n"
-      "GROUP is NAME or NAME@CREATOR. QUEUE is a queue name or URL. To feed a topic instead,\n"
-      "give topic:NAME or the topic's ARN.\n\n"
+      "A bridge copies each message of a group into a queue or topic, or moves each message of a\n"
+      "queue into a group. The daemon needs a gateway, and stores its bridges with its queues:\n"
+      "canopyd --gateway 127.0.0.1:9324 --data DIR.\n\n"
+      "A group is NAME or NAME@CREATOR, with group: before it as a target. A queue is a name or\n"
+      "URL, and a topic is topic:NAME or its ARN.\n\n"
       "Examples:\n"
       "  canopy queue create jobs\n"
       "  canopy bridge add prices jobs\n"
       "  canopy publish prices 'ACME 12.50' --header source=nyse\n"
       "  canopy queue receive jobs --wait 20 --delete\n"
       "  canopy bridge list                          show delivery and loss counters\n"
-      "  canopy bridge remove prices jobs\n\n"
-      "A message has the attributes canopy.group, canopy.publisher, canopy.incarnation and\n"
-      "canopy.sequence, and the publisher's headers as far as Amazon's rules allow. A body that\n"
-      "is empty or not text is base64-encoded, with canopy.encoding=base64.\n");
+      "  canopy bridge remove prices jobs\n"
+      "  canopy bridge add jobs group:results        the queue feeds the group\n\n"
+      "In a queue, a message has the attributes canopy.group, canopy.publisher,\n"
+      "canopy.incarnation and canopy.sequence, and the publisher's headers as far as Amazon's\n"
+      "rules allow. A body that is empty or not text is base64-encoded, with\n"
+      "canopy.encoding=base64.\n");
 }
 
 const Registration bridge_entry(Section::gateway, 30, "bridge", declare_bridge,
-                                "Subscribe queues to groups");
+                                "Connect groups and queues");
 
 void declare_bridge_add(Command& command) {
   auto& given = command.runs(run_bridge_add);
   add_bridge_names(command, given);
+  command.option("--from", given.from, "Start here in the log of a durable group")
+      .check([](const std::string& text) {
+        return ReplayStart::parse(text) ? "" : "give " + std::string(node::replay_start_forms);
+      })
+      .value_name("earliest|POSITION|TIME");
   command.flag("--by-key", given.by_key, "A message's --key is its message group");
   command
       .option("--token-file", given.token_file,
-              "With --server, a token that may join the group (default: that in CANOPY_TOKEN)")
+              "With --server, a token that may join the source group, or publish to the target "
+              "group (default: that in CANOPY_TOKEN)")
       .value_name("FILE");
   command.footer(
       "Prints \"bridged\" once the bridge is stored and subscribed. Adding an existing bridge\n"
       "changes nothing. On a FIFO queue each publishing daemon gets its own message group.\n"
-      "With --by-key each key does, whichever daemons its messages come from.");
+      "With --by-key each key does, whichever daemons its messages come from.\n\n"
+      "A bridge into a group deletes a message once a log has stored it, or a subscriber's daemon\n"
+      "has confirmed it. Until then it waits in the queue. A bridge that would close a loop\n"
+      "through a queue is refused.");
 }
 
 const Registration bridge_add_entry("bridge", 10, "add", declare_bridge_add,
-                                    "Subscribe a queue to a group");
+                                    "Feed a queue from a group, or a group from a queue");
 
 void declare_bridge_list(Command& command) {
   command.runs(run_bridge_list);
   command.also_called("ls");
   command.footer(
-      "SENT        messages written to the queue\n"
+      "SENT        messages written to the queue, or acknowledged by the group\n"
       "DUPLICATES  repeated messages that were discarded\n"
       "LATE        messages discarded because they were too old to check for duplicates\n"
       "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
       "            A loss of unknown size counts as 1. Alert on this counter.\n"
-      "REFUSED     payloads above the queue's MaximumMessageSize; the daemon's log names them\n"
-      "BACKLOG     messages that still wait for the queue or topic\n"
+      "REFUSED     messages that are too large for the group, and stay in the queue\n"
+      "BACKLOG     messages that still wait for the target\n"
       "Counters survive restarts. --json also counts base64-encoded bodies (encoded) and\n"
       "headers that could not become attributes (headers_left_out).");
 }
@@ -216,13 +257,13 @@ void declare_bridge_remove(Command& command) {
   command.flag("--force", given.force, "Discard the messages that cannot be stored first");
   command.also_called("rm");
   command.footer(
-      "The bridge first stores its backlog. That fails if the queue is full, or if the log of a\n"
-      "durable group cannot be read. The queue and its messages stay. Deleting the queue removes\n"
-      "its bridges, too.");
+      "A bridge from a group first stores its backlog. That fails if the queue is full, or if the\n"
+      "log of a durable group cannot be read. The queue and its messages stay. Deleting the queue\n"
+      "removes its bridges, too.");
 }
 
 const Registration bridge_remove_entry("bridge", 30, "remove", declare_bridge_remove,
-                                       "End a queue's subscription to a group");
+                                       "Remove a bridge");
 
 }  // namespace
 }  // namespace canopy::tools
