@@ -31,23 +31,30 @@ std::string grant_setting(const Grant& grant) {
   return entries.empty() ? "nobody" : list_digest(std::move(entries));
 }
 
+pastry::Config pastry_config(const NodeOptions& options) {
+  pastry::Config config =
+      options.profile == Profile::wan ? pastry::Config::wan() : pastry::Config::lan();
+  config.b = options.digit_bits;
+  config.leaf_set_size = options.leaf_set_size;
+  config.walk_peers_max = options.walk_peers_max;
+  const Tuning& tuning = options.tuning;
+  set(config.heartbeat_interval, tuning.leaf_heartbeat);
+  set(config.lease, tuning.lease);
+  set(config.probe_timeout, tuning.probe_timeout);
+  set(config.probe_retries, tuning.probe_retries);
+  set(config.probes_per_second, tuning.probes_per_second);
+  set(config.entry_probe_min, tuning.entry_probe_min);
+  set(config.entry_probe_max, tuning.entry_probe_max);
+  return config;
+}
+
 }  // namespace
 
 scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   const bool wan = options.profile == Profile::wan;
-  scribe::OverlayConfig config{wan ? pastry::Config::wan() : pastry::Config::lan(),
+  scribe::OverlayConfig config{pastry_config(options),
                                wan ? scribe::Config::wan() : scribe::Config::lan()};
-  config.pastry.b = options.digit_bits;
-  config.pastry.leaf_set_size = options.leaf_set_size;
-  config.pastry.walk_peers_max = options.walk_peers_max;
   const Tuning& tuning = options.tuning;
-  set(config.pastry.heartbeat_interval, tuning.leaf_heartbeat);
-  set(config.pastry.lease, tuning.lease);
-  set(config.pastry.probe_timeout, tuning.probe_timeout);
-  set(config.pastry.probe_retries, tuning.probe_retries);
-  set(config.pastry.probes_per_second, tuning.probes_per_second);
-  set(config.pastry.entry_probe_min, tuning.entry_probe_min);
-  set(config.pastry.entry_probe_max, tuning.entry_probe_max);
   set(config.scribe.heartbeat_interval, tuning.parent_heartbeat);
   set(config.scribe.heartbeats_missed, tuning.parent_heartbeats_missed);
   set(config.scribe.child_refresh_interval, tuning.child_refresh);
@@ -160,7 +167,7 @@ std::string problem_with(const NodeOptions& options) {
   if (options.flow.min_bytes == 0) return "flow.min_bytes must be at least 1";
   if (options.flow.budget_bytes < 1U << 20 || options.flow.budget_bytes > 1U << 30)
     return "flow.budget_bytes must be between 1 MiB and 1 GiB";
-  const pastry::Config ring = overlay_config(options).pastry;
+  const pastry::Config ring = pastry_config(options);
   if (ring.probes_per_second == 0) return "tuning.probes_per_second must be at least 1";
   if (ring.entry_probe_min > ring.entry_probe_max)
     return "tuning.entry_probe_min must be at most tuning.entry_probe_max";
