@@ -35,6 +35,7 @@ set_source_files_properties(clients/control/control_path.cpp
   clients/session/rights.cpp clients/session/transfer_json.cpp overlay/interest/syntax.cpp
   overlay/peer/common/values.cpp overlay/peer/subscriptions/dropped_events.cpp
   overlay/peer/subscriptions/message_run.cpp overlay/peer/subscriptions/subscription_state.cpp
+  overlay/peer/subscriptions/subscription_work.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Beast compiles slowly.

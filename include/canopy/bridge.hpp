@@ -10,7 +10,8 @@
 // The body is the payload, or its base64 where Amazon SQS does not allow it as
 // text. Message attributes: canopy.group, canopy.publisher (40 hexadecimal
 // digits), canopy.incarnation and canopy.sequence (numbers; the three name the
-// message for ever), canopy.encoding ("base64") if it is, and as many headers of
+// message for ever), canopy.position if the group is durable, canopy.encoding
+// ("base64") if the body is encoded, and as many headers of
 // the publisher as fit Amazon's rules. On a FIFO queue, MessageGroups chooses the
 // message group, and the deduplication id is
 // PUBLISHER-INCARNATION-SEQUENCE.

@@ -143,14 +143,16 @@ enum {
   CANOPY_EVENT_SYNC = 7      /* `code` is one of the states below, and `text` its name */
 };
 
-/* With the option "last", a group with "keep-last" gives the last message of each name. The
- * subscription is current from CANOPY_SYNC_CAUGHT_UP until any other state. */
+/* A subscription is current from its start and from each CANOPY_SYNC_CAUGHT_UP, until any other
+ * state. With the option "last", a group with "keep-last" first gives the last message of each
+ * name, and is current only after that. */
 enum {
   CANOPY_SYNC_CAUGHT_UP = 1,
   CANOPY_SYNC_RESET = 2,  /* the names that do not come again until it has caught up are gone */
   CANOPY_SYNC_BEHIND = 3, /* changes have expired, so only the last of each name follows */
   CANOPY_SYNC_DAEMON_UNREACHABLE = 4,
-  CANOPY_SYNC_LOG_UNREACHABLE = 5
+  CANOPY_SYNC_LOG_UNREACHABLE = 5,
+  CANOPY_SYNC_NO_MAJORITY = 6 /* its peer cannot reach most of the cluster */
 };
 
 enum {
@@ -184,6 +186,11 @@ typedef struct canopy_event {
   int64_t code;
   const char* text;
   void* internal;
+  uint64_t stored_at_ms; /* Unix time of a message that was read from a log; otherwise 0 */
+  /* These three are a message's id, which stays the same when it is delivered again. */
+  uint64_t incarnation;
+  uint64_t sequence;
+  unsigned char publisher[20];
 } canopy_event;
 
 /* Everything in it stays valid until canopy_events_free(), also after canopy_close(). */

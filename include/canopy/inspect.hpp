@@ -118,8 +118,7 @@ struct Tree {
   std::string sole_publisher = {};  // the name of that peer, in RouteState::sole_publisher
 };
 
-// As the group's root knows it; members are daemons, however many subscriptions each
-// has.
+// A member is a peer, however many subscriptions it has.
 struct MemberCount {
   std::uint64_t members = 0;
   bool complete = false;  // else about so many: see Presence

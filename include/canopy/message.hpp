@@ -171,17 +171,19 @@ struct RequestEnded {
 
 // The numbers are part of the C API.
 enum class SyncState : std::uint8_t {
-  caught_up = 1,  // It has the last message of every name, and the changes follow.
+  caught_up = 1,  // It has what it had missed, or a report of the loss, and new messages follow.
   // All names follow again. Those that have not come by the next `caught_up` no longer exist.
   reset = 2,
   behind = 3,  // Changes have expired unread, so only the last one of each name follows.
   daemon_unreachable = 4,
   log_unreachable = 5,
+  no_majority = 6,  // Its peer cannot reach most of the cluster. Only without a log.
 };
 const char* to_string(SyncState state) noexcept;
 
-// Says whether a subscription with JoinOptions::last to a group with Retention::keep_last is
-// current. It is current from the state `caught_up` until any other state arrives.
+// Says whether a subscription is current. It is from its start and from each `caught_up`, until any
+// other state arrives. With JoinOptions::last, a group with Retention::keep_last is current only
+// from the first `caught_up`, and only such a subscription gets `reset` and `behind`.
 struct Sync {
   SyncState state = SyncState::caught_up;
   friend bool operator==(const Sync&, const Sync&) = default;

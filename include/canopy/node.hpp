@@ -362,11 +362,11 @@ class Node {
     return async_tree(std::move(group), std::string(), std::forward<Token>(token));
   }
 
-  // How many members the group has. Who asks need not be one, but must be allowed to join,
-  // or be among those who are listed as allowed to publish or to manage. `secret`: a token
-  // that gives such a right; empty: this node has one, or is a member. One message to the root,
-  // which knows. Completion: void(error_code, MemberCount). bad_name, denied, no_such_group,
-  // timed_out.
+  // Counts the peers that get the name, also by a pattern, a queue group or a log. The caller must
+  // be allowed to join the group, or be listed as its publisher or manager. `secret` is a token
+  // that gives such a right, or empty. If only the group's members get the name, this takes one
+  // message to its root, and otherwise one to every peer. Completion: void(error_code,
+  // MemberCount). bad_name, busy, denied, no_such_group, timed_out.
   template <class Token>
   auto async_member_count(GroupName group, std::string secret, Token&& token) {
     return detail::initiate<MemberCount>(std::forward<Token>(token), &detail::NodeRef::member_count,

@@ -124,6 +124,9 @@ struct JoinOptions {
   std::optional<ReplayStart> until = {};
   // Internal: how far a daemon's client or a bridge had got. Applications leave it unset.
   std::optional<std::string> cursor = {};
+  // Yields Sync with `caught_up` once it has the messages from before the join that it has asked
+  // for. Otherwise that event follows only an outage or a table.
+  bool tells_caught_up = false;
 };
 
 class Subscription {

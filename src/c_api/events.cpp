@@ -6,15 +6,16 @@ namespace canopy::c_api {
 
 EventBatch::EventBatch(std::shared_ptr<NodeState> owner, const GroupName& group,
                        std::vector<Event> events)
-    : canopy_events(), node(std::move(owner)), events_(std::move(events)) {
+    : canopy_events(), node(std::move(owner)), events_(std::move(events)), subscribed_(&group) {
   structs_.reserve(events_.size());
+  messages_.reserve(events_.size());
   for (const Event& event : events_) add_event(group, event);
   finish();
 }
 
 EventBatch::EventBatch(std::shared_ptr<NodeState> owner, const GroupName& group,
                        std::vector<Reply> replies)
-    : canopy_events(), node(std::move(owner)), replies_(std::move(replies)) {
+    : canopy_events(), node(std::move(owner)), replies_(std::move(replies)), subscribed_(&group) {
   for (const Reply& reply : replies_) {
     canopy_event& added = add(CANOPY_EVENT_REPLY, group, reply.payload, reply.headers);
     added.code = reply.status;
@@ -23,12 +24,19 @@ EventBatch::EventBatch(std::shared_ptr<NodeState> owner, const GroupName& group,
   finish();
 }
 
+// A message lives as long as the batch, so its name needs no copy.
+const char* EventBatch::text_of(const GroupName& group) {
+  const bool is_plain = group.creator == node->cluster && !group.name.contains('@');
+  return is_plain && &group != subscribed_ ? group.name.c_str()
+                                           : keep(group.to_string(node->cluster));
+}
+
 canopy_event& EventBatch::add(std::int32_t kind, const GroupName& group, const Payload& payload,
                               const Headers& headers) {
   canopy_event added{};
   added.kind = kind;
   const bool is_repeated = latest_group_ != nullptr && *latest_group_ == group;
-  added.group = is_repeated ? structs_.back().group : keep(group.to_string(node->cluster));
+  added.group = is_repeated ? structs_.back().group : text_of(group);
   latest_group_ = &group;
   added.data = payload.empty() ? "" : payload.view().data();
   added.size = payload.size();
@@ -56,6 +64,10 @@ void EventBatch::add_event(const GroupName& group, const Event& event) {
                   (message->is_removal() ? CANOPY_FLAG_REMOVAL : 0);
     added.epoch = message->epoch;
     added.position = message->position;
+    added.stored_at_ms = message->stored_at_ms;
+    added.incarnation = message->id.incarnation;
+    added.sequence = message->id.sequence;
+    std::ranges::copy(message->id.publisher.bytes, std::begin(added.publisher));
     messages_.back() = message;
   } else if (const auto* gap = std::get_if<Gap>(&event)) {
     canopy_event& added = add(CANOPY_EVENT_LOST, group, advice());
@@ -83,6 +95,7 @@ void EventBatch::add_event(const GroupName& group, const Event& event) {
 }
 
 void EventBatch::finish() {
+  pointers_.reserve(structs_.size());
   for (const canopy_event& event : structs_) pointers_.push_back(&event);
   count = pointers_.size();
   items = pointers_.data();

@@ -29,10 +29,12 @@ class EventBatch final : public canopy_events {
                     const Headers& headers = {});
   void add_event(const GroupName& group, const Event& event);
   const char* keep(std::string text) { return texts_.emplace_back(std::move(text)).c_str(); }
+  const char* text_of(const GroupName& group);
   void finish();
 
   const std::vector<Event> events_ = {};
   const std::vector<Reply> replies_ = {};
+  const GroupName* const subscribed_;  // The constructor's argument, which may not outlive it.
   std::vector<canopy_event> structs_;
   std::vector<const Message*> messages_;  // by struct
   std::vector<const canopy_event*> pointers_;

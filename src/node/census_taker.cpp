@@ -34,6 +34,11 @@ CensusTaker::CensusTaker(const OperationContext& node, durable::Parts& peer, con
       return call.traffic().count_for_ms() != 0 ? with_leaves(std::move(answer))
                                                 : done(std::move(answer));
     }
+    if (call.kind() == durable::Call::REPORT_SUBSCRIBERS) {
+      durable::Answer answer;
+      answer_subscribers(call.subscribers(), *answer.mutable_listing());
+      return with_leaves(std::move(answer));
+    }
     peer_.inventory.list(from, call, with_leaves);
   };
 }
@@ -71,16 +76,17 @@ void CensusTaker::take(durable::Call call, const std::shared_ptr<Operation<List>
   });
 }
 
-void CensusTaker::ask_all(durable::Call call, std::function<void(const calls::Census&)> done) {
+void CensusTaker::ask_all(durable::Call call, std::function<void(const calls::Census&)> done,
+                          Duration timeout) {
   std::vector<PeerDescriptor> first = leaves();
   first.push_back(node_.peers[peer_.host.self]);
-  calls::take_census(peer_.transport, first, std::move(call),
-                     [this, done = std::move(done)](calls::Census&& census) {
-                       for (const GonePeer& gone : gone_.list(net::mono_now()))
-                         if (may_hide_something(gone) && !census.entries.contains(gone.peer.id))
-                           census.lost.push_back(gone.peer.name);
-                       done(census);
-                     });
+  const auto add_lost = [this, done = std::move(done)](calls::Census&& census) {
+    for (const GonePeer& gone : gone_.list(net::mono_now()))
+      if (may_hide_something(gone) && !census.entries.contains(gone.peer.id))
+        census.lost.push_back(gone.peer.name);
+    done(census);
+  };
+  calls::take_census(peer_.transport, first, std::move(call), add_lost, timeout);
   node_.after_input();
 }
 

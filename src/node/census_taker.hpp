@@ -30,9 +30,11 @@ class CensusTaker {
                    const std::shared_ptr<Operation<GroupList>>& done);
   void list_peers(const std::shared_ptr<Operation<PeerList>>& done);
   // `done` gets the census, whose `lost` has the neighbours that have failed.
-  void ask_all(durable::Call call, std::function<void(const calls::Census&)> done);
+  void ask_all(durable::Call call, std::function<void(const calls::Census&)> done,
+               Duration timeout = calls::census_answer_timeout);
 
   std::function<errc(const durable::TrafficRequest&, durable::TrafficReport&)> answer_traffic;
+  std::function<void(const durable::SubscriberRequest&, durable::Listing&)> answer_subscribers;
 
  private:
   template <class List, class Combine>

@@ -38,6 +38,15 @@ void HealthQueries::traffic(Node& node, TrafficOptions options, detail::Completi
                    });
 }
 
+void HealthQueries::subscribers(Node& node, GroupName group, std::string token,
+                                detail::Completion<SubscriberList> done) {
+  detail::start_on(node.core_, node.executor_, std::move(done), 0,
+                   [group = std::move(group), token = std::move(token)](Overlay& overlay,
+                                                                        const auto& operation) {
+                     overlay.subscribers().list(group, token, operation);
+                   });
+}
+
 void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {
   detail::start_on(node.core_, node.executor_, std::move(done), 0,
                    [name = std::move(name)](Overlay& overlay, const auto& operation) {

@@ -11,6 +11,7 @@
 
 namespace canopy::node {
 
+struct SubscriberList;
 struct Traffic;
 struct TrafficOptions;
 
@@ -24,6 +25,7 @@ struct Health {
   NodeStatus status;
   Assessment assessment;
   std::vector<Gone> gone;  // former neighbours, oldest first
+  std::vector<FarBehindSubscriber> far_behind = {};
 };
 
 class HealthQueries {
@@ -39,6 +41,8 @@ class HealthQueries {
   // Declares a failed peer dead for good, in the whole ring. The result is false if no peer knows
   // of such a failure.
   static void forget(Node& node, std::string name, detail::Completion<bool> done);
+  static void subscribers(Node& node, GroupName group, std::string token,
+                          detail::Completion<SubscriberList> done);
   // Takes a little longer than the window.
   static void traffic(Node& node, TrafficOptions options, detail::Completion<Traffic> done);
 };

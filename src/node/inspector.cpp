@@ -73,19 +73,6 @@ void Inspector::tree(const GroupName& group, const std::string& secret,
   node_.after_input();
 }
 
-void Inspector::member_count(const GroupName& group, const std::string& secret,
-                             const std::shared_ptr<Operation<MemberCount>>& done) {
-  const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return;
-  node_.scribe().members(
-      name,
-      [done](boost::system::error_code error, const scribe::MemberCount& count) {
-        done->complete(error, {count.members, count.complete});
-      },
-      token_key(secret));
-  node_.after_input();
-}
-
 void Inspector::groups(const std::shared_ptr<Operation<std::vector<GroupInfo>>>& done) {
   if (node_.refuse(done, nullptr)) return;
   std::vector<GroupInfo> all;

@@ -31,8 +31,7 @@ class Inspector {
   void route(const Key& key, std::shared_ptr<Operation<Route>> done);
   void tree(const GroupName& group, const std::string& secret,
             const std::shared_ptr<Operation<Tree>>& done);
-  void member_count(const GroupName& group, const std::string& secret,
-                    const std::shared_ptr<Operation<MemberCount>>& done);
+
   void groups(const std::shared_ptr<Operation<std::vector<GroupInfo>>>& done);
 
  private:

@@ -234,8 +234,8 @@ void NodeRef::tree(GroupName group, std::string secret, Completion<Tree> done) c
 void NodeRef::member_count(GroupName group, std::string secret,
                            Completion<MemberCount> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           either(in(&Overlay::inspector, &Inspector::member_count), &client::member_count,
-                  std::move(group), std::move(secret)));
+           either(in(&Overlay::subscribers, &node::SubscriberSurvey::count_members),
+                  &client::member_count, std::move(group), std::move(secret)));
 }
 
 void NodeRef::groups(Completion<std::vector<GroupInfo>> done) const {

@@ -273,7 +273,17 @@ Health Overlay::current_health(NodeFacts facts) {
   facts.may_lack_groups =
       state_ == NodeState::active && bootstrap_.missing_neighbors() >= config_.scribe.root_replicas;
   facts.repairs_overdue = peer_.scribe().counters().repairs_overdue;
-  Health health{std::move(status), node::assess(facts), {}};
+  for (const auto& [subscriber, unread] : peer_.memberships().watch().far_behind()) {
+    const auto& [group, creator, name] = subscriber;
+    FarBehindSubscriber& slow = facts.far_behind.emplace_back();
+    slow.unread = unread.messages;
+    slow.oldest_wait = std::chrono::floor<std::chrono::seconds>(unread.oldest_wait);
+    if (peer_.interest().names().names().restriction_of(interest::hash_name(creator, group)) != 0)
+      continue;
+    slow.group = GroupName{group, creator}.to_string(options_.cluster);
+    slow.name = name;
+  }
+  Health health{std::move(status), node::assess(facts), {}, facts.far_behind};
   const MonoTime at = net::mono_now();
   for (const GonePeer& gone : neighbors_.gone().list(at))
     if (gone.is_listed())

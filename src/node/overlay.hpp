@@ -44,6 +44,7 @@
 #include "node/links/links.hpp"
 #include "node/local_peer.hpp"
 #include "node/peer_tls.hpp"
+#include "node/subscriber_survey.hpp"
 #include "node/traffic_survey.hpp"
 #include "overlay/peer/peer.hpp"
 
@@ -132,6 +133,7 @@ class Overlay final : public LocalPeer,
   bool may_lack_groups();
   Inspector& inspector() noexcept { return inspector_; }
   CensusTaker& census() noexcept { return census_; }
+  SubscriberSurvey& subscribers() noexcept { return subscribers_; }
   TrafficSurvey& traffic() noexcept { return traffic_; }
 
  private:
@@ -230,6 +232,7 @@ class Overlay final : public LocalPeer,
   NameGuard name_guard_;
   NeighborWatch neighbors_;
   CensusTaker census_{context(), peer_.durable(), neighbors_.gone()};
+  SubscriberSurvey subscribers_{context(), peer_.durable(), census_, peer_.memberships()};
   TrafficSurvey traffic_{context(), peer_.durable(), census_, peer_.memberships()};
   Doctor doctor_;
   HealthMonitor monitor_;

@@ -104,7 +104,8 @@ bool matches_any(const durable::TrafficRequest& request, const std::string& name
 void report_slow(const peer::TrafficMeter::Window& window, const durable::TrafficRequest& request,
                  durable::TrafficReport& report) {
   using peer::SlowState;
-  for (const SlowState state : {SlowState::losing, SlowState::lagging, SlowState::limiting}) {
+  for (const SlowState state :
+       {SlowState::losing, SlowState::lagging, SlowState::limiting, SlowState::behind}) {
     for (const auto& [subscriber, slow] : window.slow) {
       const auto& [name, creator, own_name] = subscriber;
       if (slow.state != state || std::cmp_equal(report.slow_size(), peer_slow_max) ||
@@ -224,7 +225,11 @@ errc TrafficSurvey::answer(const durable::TrafficRequest& request, durable::Traf
   const auto meter = meters.find(request.survey());
   if (meter == meters.end()) return errc::timed_out;
   const peer::TrafficMeter::Window& window = meter->second.window();
-  if (window.length == Duration::zero()) meter->second.end_window(now);
+  if (window.is_open()) {
+    for (const auto& [subscriber, unread] : memberships_.watch().far_behind())
+      meter->second.note_slow(subscriber, peer::SlowState::behind, 0);
+    meter->second.end_window(now);
+  }
   if (request.samples() != 0 &&
       std::cmp_less_equal(request.patterns_size(), TrafficOptions::patterns_max)) {
     report.set_messages(window.rate(static_cast<double>(window.messages)));

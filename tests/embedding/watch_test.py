@@ -1,9 +1,11 @@
 """The mapping of a group with keep_last, in Python and C++, and its events over HTTP."""
 
 import asyncio
+import contextlib
 import json
 import queue
 import subprocess
+import time
 import unittest
 import urllib.request
 
@@ -50,6 +52,36 @@ class Watches(PythonCase):
         self.admin.close()
         self.daemon.kill()
         wait_until(lambda: not flags.is_current, "the outage to show")
+
+    def test_any_subscription_is_told_of_an_outage(self):
+        states = []
+        node = self.enterContext(canopy.Node(control=self.daemon.control))
+        told = node.subscribe("news", on_sync=states.append)
+        logged = node.subscribe("other")
+
+        def await_state(subscription, state):
+            def has_state():
+                with contextlib.suppress(canopy.Timeout, canopy.Lost):
+                    subscription.receive(timeout=0)
+                return subscription.state == state
+            wait_until(has_state, state)
+
+        self.admin.close()
+        self.daemon.kill()
+        with self.assertLogs("canopy_p2p", "WARNING") as logs:
+            await_state(logged, "daemon_unreachable")
+        self.assertIn("other: out of touch", "".join(logs.output))
+        await_state(told, "daemon_unreachable")
+        self.daemon.start()
+        await_state(told, "caught_up")
+        self.assertEqual(states, ["daemon_unreachable", "caught_up"])
+
+    def test_a_message_has_its_id_and_storage_time(self):
+        printed = self.daemon.query("publish", "flags", "x")["id"]
+        with self.admin.subscribe("flags", last=True, filter="flags") as values:
+            message = values.receive(WAIT)
+        self.assertEqual(message.id, "{publisher}-{incarnation}-{sequence}".format(**printed))
+        self.assertLess(abs(message.stored_at.timestamp() - time.time()), 600)
 
     def test_many_names_and_a_filter(self):
         for number in range(20_000):

@@ -11,6 +11,7 @@ import sys
 import time
 from argparse import ArgumentParser
 from collections.abc import Sequence
+from pathlib import Path
 
 from harness.bench.benchmark import Benchmark, Case, Figures, Skipped
 from harness.bench.python import LIBRARY, PACKAGE
@@ -19,7 +20,7 @@ from harness.cluster.daemon import ANY_PORT, Daemon
 from harness.cluster.nats import RAISED_LIMITS, Nats, nats_server
 from harness.command import COUNT
 from harness.errors import Failure
-from harness.process import stop_with_parent
+from harness.process import Process, memory_mib, stop_with_parent
 from harness.waiting import wait_until
 
 NAMES = {"200-names": 200, "100000-names": 100_000, "updates": 200}
@@ -27,18 +28,20 @@ UPDATES_OF_A_NAME = 10
 WATCHERS = 50
 UPDATES = 20_000
 IN_FLIGHT = 1000
-PYTHON_WATCHER = """import sys, threading, time, canopy_p2p as canopy
+PYTHON_WATCHER = """import os, sys, threading, time, canopy_p2p as canopy
 start, ended = time.monotonic(), threading.Event()
 with canopy.Node(control=sys.argv[1]) as node:
     flags = node.watch("flags", on_change=lambda name, _: name == "flags.end" and ended.set(),
                        timeout=None)
     print("caught up", len(flags), time.monotonic() - start, file=sys.stderr, flush=True)
     ended.wait()
+    os._exit(0)  # The interpreter's clean-up is no part of an update's way.
 """
 
 
 class Writer:
-    def __init__(self, connection: socket.socket, prefix: bytes) -> None:
+    def __init__(self, server: Process, connection: socket.socket, prefix: bytes) -> None:
+        self.server = server
         self.connection = connection
         self.prefix = prefix
 
@@ -63,13 +66,14 @@ def start_nats(case: Case) -> tuple[Writer, list[object]]:
     if not nats_server() or not watcher.exists():
         raise Skipped("nats-server and libnats")
     settings = f'{RAISED_LIMITS}jetstream {{ store_dir: "{case.folder}" }}'
-    port = case.cleanup.enter_context(Nats(case.folder, settings)).port()
+    server = case.cleanup.enter_context(Nats(case.folder, settings))
+    port = server.port()
     client = JetStream(port)
     case.cleanup.enter_context(client.socket)
     client.request("STREAM.CREATE.KV_flags", {
         "name": "KV_flags", "subjects": ["$KV.flags.>"], "storage": "file", "discard": "new",
         "max_msgs_per_subject": 1, "allow_rollup_hdrs": True, "deny_delete": True})
-    return Writer(client.socket, b"$KV.flags."), [watcher, f"nats://127.0.0.1:{port}"]
+    return Writer(server, client.socket, b"$KV.flags."), [watcher, f"nats://127.0.0.1:{port}"]
 
 
 def start_canopy(case: Case, messages: int) -> tuple[Writer, list[object]]:
@@ -88,7 +92,7 @@ def start_canopy(case: Case, messages: int) -> tuple[Writer, list[object]]:
         "command": [*daemon.client("join", "flags", "--last", "--count", messages)],
         "python": [sys.executable, "-B", "-c", PYTHON_WATCHER, daemon.control],
         "cpp": [case.programs / "fanout-watch_canopy", daemon.control]}
-    return Writer(connection, b"flags."), commands[case.system]
+    return Writer(daemon, connection, b"flags."), commands[case.system]
 
 
 def start_watcher(case: Case, command: list[object],
@@ -118,10 +122,14 @@ def measure(case: Case) -> Figures:
     updates = [keys[number % names] for number in range(case.options.updates)] + [b"end"]
     writer, command = (start_nats(case) if case.system == "nats"
                        else start_canopy(case, names + len(updates)))
-    writer.write(keys * UPDATES_OF_A_NAME)
+    writer.write(keys * case.options.versions)
     if case.row != "updates":
-        seconds = start_watcher(case, command, names)[1]
-        return {"current_ms": 1000 * seconds, "per_s": names / seconds}
+        before_mib = writer.server.memory_mib()
+        Path(f"/proc/{writer.server.process.pid}/clear_refs").write_text("5")  # resets the peak
+        reader, seconds = start_watcher(case, command, names)
+        return {"current_ms": 1000 * seconds, "per_s": names / seconds,
+                "server_added_mib": writer.server.memory_mib("VmHWM") - before_mib,
+                "reader_mib": memory_mib(reader.pid, "VmHWM")}
     watchers = [start_watcher(case, command, names)[0] for _ in range(WATCHERS)]
     start = time.monotonic()
     writer.write(updates)
@@ -132,6 +140,8 @@ def measure(case: Case) -> Figures:
 
 def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--names", type=COUNT, help="replaces each row's number of names")
+    parser.add_argument("--versions", type=COUNT, default=UPDATES_OF_A_NAME,
+                        help=f"that each name has had ({UPDATES_OF_A_NAME})")
     parser.add_argument("--updates", type=COUNT, default=UPDATES,
                         help=f"in the row `updates` ({UPDATES})")
 

@@ -21,6 +21,7 @@ _SECTIONS = {
         canopy_groups canopy_subscriptions canopy_node_messages_lost_total
         canopy_tree_multicasts_missed_total canopy_tree_order_gaps_total
         canopy_flow_subscribers_lagging_total canopy_flow_peers_lagging_total
+        canopy_subscribers_far_behind
         canopy_recovery_covered_seconds canopy_pattern_rounds_incomplete_total""",
     "Durable groups and bridges": """
         canopy_durable_group_bytes canopy_consumer_lag_messages canopy_consumer_expired_messages

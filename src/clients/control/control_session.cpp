@@ -431,6 +431,7 @@ void ControlSession::on_cancel(RequestId id) {
 
 void ControlSession::on_progress(const control::Progress& progress) {
   subscriptions_.on_progress(progress);
+  if (progress.wants_echo() && outbox_.empty()) outbox_.send_event(0, {});
   if (!progress.wants_minority_notices()) return;
   wants_minority_notices_ = true;
   if (host_->watch_majority) host_->watch_majority();

@@ -9,6 +9,7 @@
 #include <canopy/pattern.hpp>
 
 #include "clients/control/control_values.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
@@ -79,7 +80,8 @@ class ControlSink final : public clients::Sink {
   bool on_mixed_run(const Message& run, std::uint32_t count,
                     const StreamPosition& position) override {
     control::AnswerEnvelope answer = to_answer(run, count);
-    answer.header.mutable_message_batch()->set_named(true);
+    answer.header.mutable_message_batch()->set_values(is_value_run(run));
+    answer.header.mutable_message_batch()->set_named(!is_value_run(run));
     send(std::move(answer), position);
     return true;
   }
@@ -181,6 +183,7 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.token = request.token();
   options.presence = request.presence();
   options.last = request.last();
+  options.tells_caught_up = request.tells_caught_up();
   options.pattern = request.pattern();
   options.queue_group = request.queue_group();
 
@@ -226,6 +229,8 @@ void ControlSubscriptions::on_progress(const control::Progress& report) {
                      {work.unfinished().data(), static_cast<std::size_t>(work.unfinished_size())},
                      work.finished());
     if (work.credit() != 0) session_.credit(id, work.credit());
+    if (work.has_read()) session_.note_read(id, work.read());
+    if (work.wants_caught_up()) session_.tell_when_caught_up(id);
     if (work.hand_back()) session_.hand_back(id, work.may_keep(), work.wants_outcome());
   }
   if (report.wants_losses()) session_.report_losses();

@@ -181,7 +181,9 @@ void SubscriberSet::add(std::string_view filter, std::string_view queue, std::st
   if (context_.settings.drops_slow_clients) options.flow = FlowPolicy::drop;
   options.token = options_.token;
   options.origin = client_id_;
-  options.name = "NATS client " + format_endpoint(connection_.client());
+  options.name = is_valid_name(options_.name)
+                     ? options_.name
+                     : "NATS client " + format_endpoint(connection_.client());
   const bool added =
       session_.subscribe(subscriber->feed, {subscriber->filter(), {}}, options, subscriber);
   CANOPY_ASSERT(added);  // the connection applies its own limit

@@ -8,6 +8,7 @@ namespace canopy::clients {
 // Adds the fields `missing` and `reasons`.
 void put_missing(json::object& body, const std::vector<MissingPeer>& missing);
 
+VerbAction subscribers_verb(Fields& parameters);
 VerbAction top_verb(Fields& parameters);
 // `groups` with all=true.
 VerbAction all_groups_verb(Fields& parameters);

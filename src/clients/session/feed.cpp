@@ -183,6 +183,21 @@ void Feed::credit(std::size_t bytes) {
   resume();
 }
 
+void Feed::note_read(std::int64_t messages) {
+  read_ = messages;
+  update_unread();
+}
+
+// Only a client with a window reports what it has read. Another may at least confirm its work.
+void Feed::update_unread() {
+  if (!subscription_) return;
+  const std::int64_t unread = sent_ - std::clamp(read_, sent_ - INT32_MAX, sent_);
+  Reader::of(subscription_)
+      .unread_at_client.store(
+          sink_->window() != 0 ? static_cast<std::uint64_t>(unread) : unconfirmed_.messages(),
+          std::memory_order_relaxed);
+}
+
 void Feed::resume() {
   if (std::exchange(awaits_client_, false)) pump_poster()();
 }
@@ -219,6 +234,7 @@ bool Feed::pass_taken(Reader& reader) {
     deliver(delivery);
     if (is_work) track_work(reader, std::move(delivery));
   }
+  update_unread();
   return true;
 }
 
@@ -234,6 +250,7 @@ void Feed::track_work(Reader& reader, Reader::Delivery&& run) {
 void Feed::confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished,
                    std::uint64_t finished) {
   unconfirmed_.confirm(count, unfinished);
+  update_unread();
   // If a hand-back comes with the confirmation, no job must take the free place before it.
   if (const std::uint64_t freed = unconfirmed_.newly_finished(finished);
       subscription_ && freed != 0)
@@ -340,6 +357,7 @@ void Feed::deliver(const Reader::Delivery& delivery) {
   if (options_.cursor) sink_->on_mark(delivery.mark);
   if (const auto* run = std::get_if<Message>(&delivery.event)) {
     session_.delivered_ += delivery.count;
+    sent_ += delivery.count;
     if (run->request) {
       Message& kept = requests[run->id];
       kept.id = run->id;

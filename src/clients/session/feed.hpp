@@ -24,10 +24,17 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished,
                std::uint64_t finished);
   void credit(std::size_t bytes);
+  void note_read(std::int64_t messages);
+  void tell_when_caught_up() const {
+    if (subscription_) Reader::of(subscription_).wants_caught_up = true;
+  }
   void hand_back(bool may_keep, bool wants_outcome);
   bool recall_work(bool overdue);
   void report_losses();
   bool keeps_jobs() const { return subscription_ && Reader::of(subscription_).keeps_jobs(); }
+  std::uint64_t unread() const {
+    return subscription_ ? Reader::of(subscription_).backlog().unread : 0;
+  }
   // Continues if it was waiting for the client.
   void resume();
   // Ends the feed if the client has lost the right to it.
@@ -62,6 +69,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void close();
   void remove();
   void track_work(Reader& reader, Reader::Delivery&& run);
+  void update_unread();
   void await_sent_work();
   void withdraw_work();
   std::vector<Reader::Delivery> take_work();
@@ -87,6 +95,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   Subscription subscription_;
   std::vector<Reader::Delivery> taken_;
   UnconfirmedWork unconfirmed_;
+  std::int64_t sent_ = 0;                    // messages
+  std::int64_t read_ = 0;                    // see Session::note_read()
   std::vector<Reader::Delivery> withdrawn_;  // work that the client will not get
   bool awaits_client_ = false;               // for a confirmation or credit
   bool flushing_ = false;        // the daemon is stopping, and waits until the held events are sent

@@ -3,7 +3,9 @@
 
 #include "base/text/route_text.hpp"
 #include "clients/session/verbs.hpp"
+#include "node/health_queries.hpp"
 #include "node/publish_intake.hpp"
+#include "node/subscriber_list.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -40,6 +42,23 @@ RouteStateText describe_known_routes(const delivery::Way& way) {
   if (way.skips_group()) return {"no_group", "none, because nobody has joined the name itself"};
   if (way.reason != RouteState::none) return describe_routes(way.reason);
   return {"unknown", "no NATS client has one; `canopy tree` asks the root for the rest"};
+}
+
+// Keeps only the patterns and queue groups that have a subscriber which the access list admits.
+void remove_refused(json::object& path, const node::SubscriberList& list) {
+  const auto keep = [&](std::string_view field, const auto& text_of) {
+    json::array admitted;
+    for (const json::value& text : path.at(field).as_array()) {
+      const auto gets_name = [&](const durable::Subscriber& row) {
+        return !row.refused() && text.as_string() == text_of(row);
+      };
+      if (std::ranges::any_of(list.rows, gets_name)) admitted.push_back(text);
+    }
+    path[field] = std::move(admitted);
+  };
+  keep("routed_patterns", std::mem_fn(&durable::Subscriber::subscription));
+  keep("tree_patterns", std::mem_fn(&durable::Subscriber::subscription));
+  keep("queue_groups", std::mem_fn(&durable::Subscriber::queue_group));
 }
 
 json::object describe_path(const delivery::Way& way, const interest::Index& index,
@@ -80,10 +99,21 @@ VerbAction path_verb(Fields& /*parameters*/) {
     const node::SharedIndex& index = node::PublishIntake::of(call.hub.node).index();
     const std::string& name = call.group.name;
     const std::string& creator = call.group.creator.empty() ? call.hub.cluster : call.group.creator;
-    call.done({index.with_matches(creator, name, [&](const interest::Matches& matches) {
+    bool is_restricted = false;
+    json::object path = index.with_matches(creator, name, [&](const interest::Matches& matches) {
+      is_restricted = !matches.empty() &&
+                      index.created_names().restriction_of(interest::hash_name(creator, name)) != 0;
       return describe_path(delivery::choose_path(index, creator, name, matches, false), index,
                            matches);
-    })});
+    });
+    if (!is_restricted) return call.done({std::move(path)});
+    // After an error the list is empty, so a caller without the right learns of no subscriber.
+    node::HealthQueries::subscribers(
+        call.hub.node, call.group, call.token,
+        [done = call.done, path](error_code /*error*/, const node::SubscriberList& list) mutable {
+          remove_refused(path, list);
+          done({std::move(path)});
+        });
   };
 }
 

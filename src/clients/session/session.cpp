@@ -56,6 +56,8 @@ json::object Session::describe() const {
   for (auto feed = feeds_.begin(); feed != feeds_.end() && groups.size() < groups_max; ++feed)
     groups.emplace_back(
         printable_excerpt(feed->second->group().to_string(hub_.cluster), name_bytes_max));
+  std::uint64_t unread = 0;
+  for (const auto& [id, feed] : feeds_) unread += feed->unread();
   const std::string name = feeds_.empty() ? "" : feeds_.begin()->second->subscriber();
   return {{"id", listing.id},
           {"protocol", listing.protocol},
@@ -67,6 +69,7 @@ json::object Session::describe() const {
           {"groups", std::move(groups)},
           {"published", published_},
           {"delivered", delivered_},
+          {"unread", unread},
           {"unsent_bytes", listing.unsent_bytes()}};
 }
 
@@ -198,6 +201,14 @@ void Session::confirm(const std::string& id, std::uint64_t count,
                       std::span<const std::uint64_t> unfinished, std::uint64_t finished) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end())
     std::shared_ptr(feed->second)->confirm(count, unfinished, finished);
+}
+
+void Session::note_read(const std::string& id, std::int64_t messages) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->note_read(messages);
+}
+
+void Session::tell_when_caught_up(const std::string& id) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->tell_when_caught_up();
 }
 
 void Session::credit(const std::string& id, std::size_t bytes) {

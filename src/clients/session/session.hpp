@@ -173,6 +173,10 @@ class Session {
                std::span<const std::uint64_t> unfinished = {}, std::uint64_t finished = 0);
   // Frees a part of Sink::window().
   void credit(const std::string& id, std::size_t bytes);
+  // The client has read so many of the messages that were sent. The number is negative while it
+  // still has messages of an earlier subscription.
+  void note_read(const std::string& id, std::int64_t messages);
+  void tell_when_caught_up(const std::string& id);
   // The subscription takes no more work, and the rest goes to other members. If none takes any and
   // `may_keep` is set, the client keeps what it was sent. Sink::on_handed_back() follows. With
   // neither flag, a queue member's jobs wait for a replacement, and the outcome counts none.

@@ -22,6 +22,7 @@ void put_peers(json::object& row, const std::string& role, const std::vector<std
 }
 
 std::string_view slow_state_text(peer::SlowState state) {
+  if (state == peer::SlowState::behind) return "behind";
   if (state == peer::SlowState::losing) return "losing";
   return state == peer::SlowState::lagging ? "lagging" : "limiting";
 }

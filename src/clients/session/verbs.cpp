@@ -305,6 +305,8 @@ constexpr Verb verb_table[] = {
     {"tree", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, tree_verb},
     {"path", Verb::Kind::reads_group, Rights::inspect, {}, path_verb},
     {"members", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, members_verb},
+    {"subscribers", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect,
+     subscribers_verb},
     {"access", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, access_verb},
     {"history", Verb::Kind::reads_group, Rights::inspect, GroupRight::join, history_verb},
     {"create", Verb::Kind::changes_group, Rights::admin, std::nullopt, create_verb,

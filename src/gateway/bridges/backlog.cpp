@@ -1,5 +1,6 @@
 #include "gateway/bridges/backlog.hpp"
 
+#include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 
@@ -15,10 +16,12 @@ std::size_t content_bytes(const Message& message) {
 
 queue::Multicast to_multicast(const Message& message) {
   const std::string_view bytes = message.payload.view();
-  return {{node::to_id(message.id.publisher), message.id.incarnation, message.id.sequence},
-          message.headers,
-          Buffer(std::shared_ptr<const char[]>(message.payload.owner(), bytes.data()), 0,
-                 bytes.size())};
+  return {
+      {node::to_id(message.id.publisher), message.id.incarnation, message.id.sequence},
+      message.headers,
+      Buffer(std::shared_ptr<const char[]>(message.payload.owner(), bytes.data()), 0, bytes.size()),
+      {},
+      durable::is_log_epoch(message.epoch) ? message.position : 0};
 }
 
 }  // namespace

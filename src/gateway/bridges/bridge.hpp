@@ -9,8 +9,10 @@
 #include "gateway/bridges/bridge_source.hpp"
 #include "gateway/bridges/bridges.hpp"
 #include "io/clock.hpp"
+#include "overlay/durable/bridge_progress.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
+#include "storage/topic/api/call.hpp"
 
 namespace canopy::detail {
 
@@ -116,9 +118,13 @@ struct Bridges::Bridge : Backlog {
     return has_consumer() && durable::is_log_epoch(stored_position.epoch) &&
            committed != stored_position && stage < Stage::removing;
   }
+  std::string subscriber_name() const {
+    const auto topic = topic::topic_of_queue(name.queue);
+    return std::string(durable::bridge_subscriber_prefix) + (topic ? topic->name : name.queue.name);
+  }
   std::size_t queued() const {
-    return (is_joined() ? SubscriptionReader::of(subscription).queued_events() : 0) +
-           (stand_in ? SubscriptionReader::of(stand_in).queued_events() : 0);
+    return (is_joined() ? SubscriptionReader::of(subscription).backlog().unread : 0) +
+           (stand_in ? SubscriptionReader::of(stand_in).backlog().unread : 0);
   }
   std::uint64_t backlog() const {
     const std::uint64_t unread = reads_log() ? log_end - std::min(log_end, position.sequence) : 0;

@@ -23,10 +23,7 @@ constexpr std::chrono::milliseconds failed_commit_pause{2000};
 // process gets no consumer, because nobody would remove that.
 std::string Bridges::new_consumer(const Bridge& bridge) const {
   if (!mark_ && !waiting_) return {};
-  const auto topic = topic::topic_of_queue(bridge.name.queue);
-  constexpr std::size_t shown_bytes_max = 80;
-  return fmt::format("{}{:.{}}:{:08x}", durable::bridge_consumer_prefix,
-                     topic ? topic->name : bridge.name.queue.name, shown_bytes_max,
+  return fmt::format("{}{:08x}", durable::bridge_consumer_stem(bridge.subscriber_name()),
                      static_cast<std::uint32_t>(node::system_entropy()));
 }
 

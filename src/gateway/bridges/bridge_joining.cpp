@@ -56,7 +56,7 @@ JoinOptions Bridges::join_options(const Bridge& bridge) const {
   options.flow = FlowPolicy::automatic;
   options.accept_anycast = false;  // an anycast is for one member that takes it
   options.token = token_of(bridge);
-  options.name = "bridge to " + bridge.name.queue.name;
+  options.name = bridge.subscriber_name();
   options.filter = bridge.filter;
   return options;
 }

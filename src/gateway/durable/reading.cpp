@@ -43,7 +43,8 @@ durable::Answer answer_read(const durable::Call& call, queue::Records found) {
     // The head says so if a restore has taken the setting away.
     if (!answer.head().keep_last()) return answer;
     if (!has_whole_table(answer.head())) return durable::failure(errc::no_storage);  // not yet
-    add_values(call, std::span(records).subspan(1), answer);
+    const bool is_whole = add_values(call, std::span(records).subspan(1), answer);
+    if (!is_whole) return durable::failure(errc::protocol);
     answer.set_more(!found.next.empty());
     if (answer.more()) answer.set_next_name(std::string(name_in(found.next)));
     return answer;

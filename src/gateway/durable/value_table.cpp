@@ -2,9 +2,11 @@
 
 #include <canopy/pattern.hpp>
 
+#include "overlay/durable/epochs.hpp"
 #include "overlay/peer/common/removal_header.hpp"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/log_labels.hpp"
+#include "overlay/wire/value_batch.hpp"
 
 namespace canopy::durable {
 namespace {
@@ -17,7 +19,8 @@ std::string literal_prefix(const std::string& pattern) {
 }
 
 bool is_selected(const Call& call, std::string_view name) {
-  return call.filter().empty() || pattern_matches(call.filter(), name.empty() ? call.name() : name);
+  if (call.filter().empty() || call.filter() == ">") return true;
+  return pattern_matches(call.filter(), name.empty() ? call.name() : name);
 }
 
 }  // namespace
@@ -66,18 +69,36 @@ queue::ReadRecords values_to_read(const Call& call) {
   return read;
 }
 
-void add_values(const Call& call, std::span<queue::Record> stored, Answer& answer) {
+bool add_values(const Call& call, std::span<const queue::Record> stored, Answer& answer) {
+  wire::BatchWriter writer;
+  const auto end_batch = [&] {
+    const wire::Batch batch = writer.finish();
+    ValueBatch& added = *answer.add_values();
+    added.mutable_body()->assign(batch.body.view());
+    added.set_count(batch.count);
+  };
   Chunk value;
-  for (queue::Record& record : stored) {
-    if (!is_selected(call, name_in(record.key))) continue;
-    // The reader refuses a record that is damaged, so that it is not silently left out.
-    const bool is_parsed = parse(record.value, value);
+  for (const queue::Record& record : stored) {
+    const std::string_view name = name_in(record.key);
+    if (!is_selected(call, name)) continue;
+    // The reader checks the content.
+    if (!parse(record.value, value) || value.publisher().size() != Id::byte_count) return false;
     const bool is_known = value.position() < call.position();
     const bool is_later = call.end() != 0 && value.position() >= call.end();
     const bool is_needless = !call.with_removals() && node::is_removal(value.batch());
-    if (is_parsed && (is_known || is_later || is_needless)) continue;
-    answer.add_chunks(std::move(record.value));
+    if (is_known || is_later || is_needless) continue;
+    const wire::ValueEntry entry{
+        position_in(answer.head(), value.position()).epoch,
+        value.position(),
+        value.time(),
+        value.publisher(),
+        value.incarnation(),
+        {value.sequence(), name.empty() ? call.name() : name, value.batch()}};
+    if (!writer.has_room_for(entry.size())) end_batch();
+    entry.append_to(writer);
   }
+  if (writer.count() != 0) end_batch();
+  return true;
 }
 
 }  // namespace canopy::durable

@@ -30,6 +30,7 @@ class TableChanges {
 
 // The two halves of READ_VALUES. `stored` are the records of the table that the read has found.
 queue::ReadRecords values_to_read(const Call& call);
-void add_values(const Call& call, std::span<queue::Record> stored, Answer& answer);
+// Returns false if a record is damaged.
+bool add_values(const Call& call, std::span<const queue::Record> stored, Answer& answer);
 
 }  // namespace canopy::durable

@@ -77,6 +77,8 @@ void Client::on_online() {
   if (!std::exchange(logged_, {}).empty())
     log::info("connected to {}", uplink_.connection().address().name);
   denied_since_ = never;
+  silence_ = {};
+  check_silence();
   if (hooks_.limit_payload) hooks_.limit_payload(payload_limit());
   if (hooks_.owner) hooks_.owner->on_online();
   if (state_ == NodeState::joining) {
@@ -90,6 +92,25 @@ void Client::on_online() {
     rejoining_ = false;
     after_answer();
   });
+}
+
+// Only subscriptions need this, because every other call has a timeout.
+void Client::check_silence() {
+  using Step = SilenceWatch::Step;
+  uplink_.timers().cancel(silence_timer_);
+  if (!uplink_.is_online()) return;
+  silence_timer_ =
+      uplink_.timers().after(SilenceWatch::check_interval, [this] { check_silence(); });
+  if (subscriptions_.all.empty()) return;
+  const Step step = silence_.check(uplink_.connection().answers_received());
+  if (step == Step::ask_for_echo) {
+    control::Progress question;
+    question.set_wants_echo(true);
+    uplink_.report(std::move(question));
+  }
+  if (step != Step::report_silence && step != Step::report_return) return;
+  for (const auto& subscription : subscriptions_.all)
+    step == Step::report_silence ? subscription->on_unreachable() : subscription->on_daemon_back();
 }
 
 void Client::on_offline(const Failure& reason) {

@@ -7,6 +7,7 @@
 #include <canopy/request.hpp>
 
 #include "node/client/calls.hpp"
+#include "node/client/connection/silence_watch.hpp"
 #include "node/client/remote_subscription.hpp"
 
 namespace canopy::client {
@@ -76,6 +77,7 @@ class Client final : private Uplink::Events {
   std::optional<Failure> objection(const control::Greeting& daemon) override;
   void on_online() override;
   void on_offline(const Failure& reason) override;
+  void check_silence();
   void on_round_failed(const Failure& problems, bool is_conclusive) override;
   void after_answer() override;
 
@@ -89,6 +91,8 @@ class Client final : private Uplink::Events {
   Calls calls_{uplink_, hooks_.answer_time_max};
   Publisher publisher_;
   SubscriptionContext subscriptions_;
+  SilenceWatch silence_;
+  node::TimerQueue::Entry silence_timer_ = node::TimerQueue::none;  // runs only while online
   NodeState state_ = NodeState::created;
   std::shared_ptr<Promise<>> starting_;
   std::vector<std::shared_ptr<Promise<>>> stopping_;

@@ -27,9 +27,14 @@ void ConsumerCommits::send() {
 
 void ConsumerCommits::on_answer(error_code error) {
   error ? tracker_.failed() : tracker_.succeeded();
-  error_ = error;
+  if (!error) token_.on_accepted();
+  const auto renewed = error == errc::denied
+                           ? token_.on_refused(query_.secret, client_.uplink().now())
+                           : std::nullopt;
+  if (renewed) query_.secret = *renewed;
+  error_ = renewed ? error_code() : error;
   if (is_wanted_) return store();
-  if (!will_retry()) return;
+  if (!renewed && !will_retry()) return;
   retry_ = client_.uplink().timers().after(retry_pause, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->send();
   });

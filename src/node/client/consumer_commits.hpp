@@ -9,8 +9,11 @@ namespace canopy::client {
 
 class ConsumerCommits : public std::enable_shared_from_this<ConsumerCommits> {
  public:
-  ConsumerCommits(boost::asio::io_context& io, Client& client, detail::CommitQuery consumer)
-      : io_(io), client_(client), query_(std::move(consumer)) {}
+  ConsumerCommits(boost::asio::io_context& io, Client& client, detail::CommitQuery consumer,
+                  TokenSource token = {})
+      : io_(io), client_(client), query_(std::move(consumer)), token_(std::move(token)) {
+    token_.on_accepted();  // by the join
+  }
 
   void move_to(const StreamPosition& position) { tracker_.move_to(position); }
   // Commits the latest position, at once or after the commit that is in flight.
@@ -28,6 +31,7 @@ class ConsumerCommits : public std::enable_shared_from_this<ConsumerCommits> {
   boost::asio::io_context& io_;
   Client& client_;
   detail::CommitQuery query_;
+  TokenRenewal token_;
   CommitTracker tracker_;
   error_code error_;
   bool is_wanted_ = false;  // store() was called while a commit was in flight

@@ -29,6 +29,7 @@ control::Join join_for(const GroupName& group, const JoinOptions& options) {
   join.set_token(options.token);
   join.set_presence(options.presence);
   join.set_last(options.last);
+  join.set_tells_caught_up(options.tells_caught_up);
   join.set_pattern(options.pattern);
   join.set_token_only(options.token_only);
   join.set_consumer(options.consumer);
@@ -69,6 +70,8 @@ node::Run run_in(const control::AnswerEnvelope& answer, const GroupName& group) 
   };
   const control::MessageBatch& batch = header.message_batch();
   header.has_message() ? describe(header.message()) : describe(batch);
+  if (batch.values())
+    return node::run_of_values(group.creator, node::to_payload(answer.body), batch.count());
   if (batch.named()) {
     run.group.name.clear();
     return node::run_of_named(std::move(run), {answer.body, batch.count()}, answer.body.size());

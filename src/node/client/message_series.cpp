@@ -94,6 +94,7 @@ void MessageSeries::settle(const Flight& flight, std::uint64_t number,
     outcome.error = no_member_;
   if (!outcome.error) {
     no_member_ = {};
+    token_.on_accepted();
     has_stored_ |= outcome.first.persisted;
     had_recipient_ = true;
     terms_.may_repeat &= outcome.first.duplicate;
@@ -123,6 +124,13 @@ bool MessageSeries::plan_retry(error_code error) {
       if (!retry_delay_) window_.throttle();
       throttled_ = true;
       break;
+    case errc::denied: {
+      std::string& token = terms_.publication.options.token;
+      const auto renewed = token_.on_refused(token, client_.uplink().now());
+      if (!renewed) return false;
+      token = *renewed;
+      break;
+    }
     case errc::timed_out:  // a job may run twice, but other messages must not repeat
       if (!terms_.publication.to_one || !outlives_subscribers()) return false;
       [[fallthrough]];

@@ -22,6 +22,7 @@ class MessageSeries : public std::enable_shared_from_this<MessageSeries> {
     // An earlier series may have had the same id. Batches are then sent one at a time until a
     // message is new, so that nothing is stored behind one that the log refuses as different.
     bool may_repeat = false;
+    TokenSource token = {};
   };
 
   enum class Verdict : std::uint8_t { go_on, stop };
@@ -74,6 +75,7 @@ class MessageSeries : public std::enable_shared_from_this<MessageSeries> {
 
   Client& client_;
   Terms terms_;
+  TokenRenewal token_{terms_.token};
   Events& events_;
   SeriesWindow window_;
   PublishBacklog backlog_;

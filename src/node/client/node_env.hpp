@@ -112,7 +112,7 @@ class NodeEnv : public LoopEnv {
       member.interest.on_message({}, nullptr);
     } else if (const auto* detached = std::get_if<Detached>(&event)) {
       member.on_state(problem_from(detached->reason));
-    } else if (member.interest.last) {
+    } else if (member.interest.last && !std::holds_alternative<Sync>(event)) {
       member.on_state({errc::not_joined, "messages were lost"});
     }
   }

@@ -13,6 +13,8 @@ constexpr std::chrono::seconds first_join_time_max{60};
 constexpr std::chrono::seconds offline_join_time_max{10};
 constexpr std::chrono::milliseconds progress_interval{50};
 constexpr std::chrono::milliseconds hold_interval{1};
+constexpr std::chrono::seconds read_check_interval{1};
+constexpr std::chrono::milliseconds token_check_interval{200};
 // Each Join brings another window, so a queue with this much is read before the next.
 constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
 // With more running jobs than this, later ones are confirmed only after the earlier ones.
@@ -98,6 +100,7 @@ void RemoteSubscription::subscribe() {
 std::optional<control::Join> RemoteSubscription::next_request() {
   if (queue_ && queue_->charged_bytes() > rejoin_bytes_max) return std::nullopt;
   control::Join join = join_;
+  if (sync_state_ != SyncState::caught_up) join.set_tells_caught_up(true);
   if (terms_.limits) {
     const std::optional<control::SharedLimits> limits = terms_.limits();
     if (!limits) {
@@ -116,6 +119,8 @@ std::optional<control::Join> RemoteSubscription::next_request() {
 
 void RemoteSubscription::on_joined(const control::Answer& answer) {
   uplink_.timers().cancel(timer_);
+  token_.on_accepted();
+  received_ = read_ = 0;
   replies_ = std::make_shared<OwedReplies>(uplink_, request_.id(),
                                            weakly(&RemoteSubscription::end_if_due));
   // A daemon that does not continue the cursor ends it.
@@ -147,6 +152,7 @@ void RemoteSubscription::on_joined(const control::Answer& answer) {
   queue_->set_position({answer.position().epoch(), answer.position().sequence()});
   queue_->on_end(
       [leave = posting(&RemoteSubscription::leave)] { leave(std::uncaught_exceptions() != 0); });
+  if (terms_.token && (options_.pattern || work_.shares)) watch_token();
   std::exchange(joined_, nullptr)->complete({}, Subscription(queue_));
 }
 
@@ -161,11 +167,55 @@ void RemoteSubscription::on_interrupted() {
   if (replies_) replies_->end_all();
   work_.disconnected();
   restore_jobs();
-  if (sync_state_ && sync_state_ != SyncState::daemon_unreachable) {
-    sync_state_ = SyncState::daemon_unreachable;
-    queue_->push(Sync{*sync_state_});
-  }
+  if (!uplink_.is_online()) on_unreachable();
   if (ending_) end(*ending_);
+}
+
+void RemoteSubscription::on_unreachable() {
+  if (!queue_ || ending_ || sync_state_ == SyncState::daemon_unreachable) return;
+  sync_state_ = SyncState::daemon_unreachable;
+  queue_->push(Sync{sync_state_});
+}
+
+void RemoteSubscription::on_daemon_back() {
+  if (sync_state_ != SyncState::daemon_unreachable) return;
+  control::Progress progress;
+  control::WorkDone& work = *progress.add_work();
+  work.set_join(request_.id());
+  work.set_wants_caught_up(true);
+  uplink_.report(std::move(progress));
+}
+
+// --- Replacing the token ---
+
+// The refused token is never shown again. On a local socket, another client's might admit it.
+void RemoteSubscription::await_token(error_code refusal) {
+  const auto token = token_.on_refused(join_.token(), uplink_.now());
+  if (!token || ending_) return end(refusal);
+  if (*token == join_.token()) {
+    timer_ = uplink_.timers().after(
+        retry_pause, std::bind_front(weakly(&RemoteSubscription::await_token), refusal));
+    return;
+  }
+  join_.set_token(*token);
+  request_.replace();
+}
+
+// No refusal comes for a pattern or a queue member, which silently skips what it may not join. It
+// therefore moves to a new token as soon as its file has one.
+void RemoteSubscription::watch_token() {
+  uplink_.timers().after(token_check_interval, weakly(&RemoteSubscription::watch_token));
+  if (!request_.is(State::joined) || ending_ || work_.state != Work::open) return;
+  const auto token = token_.take_replacement();
+  if (!token) return;
+  join_.set_token(*token);
+  // It keeps the jobs that it has, as after a lost connection. The rest go to the new Join.
+  control::Progress progress;
+  control::WorkDone& work = *progress.add_work();
+  work.set_join(request_.id());
+  work.set_count(work_.received - work_.earlier);
+  uplink_.report(std::move(progress));
+  request_.replace();
 }
 
 // --- Receiving ---
@@ -198,6 +248,7 @@ void RemoteSubscription::on_answer(const control::AnswerEnvelope& answer) {
 // The daemon counts the jobs of a deleted group that remain unconfirmed. A subscriber that confirms
 // in order therefore keeps reporting until it has done them.
 void RemoteSubscription::on_failure(error_code error) {
+  if (error == errc::denied) return await_token(error);
   if (!work_.deleted || !terms_.jobs || ending_) return end(error);
   ending_ = errc::no_such_group;
   queue_->detach(error);
@@ -206,6 +257,7 @@ void RemoteSubscription::on_failure(error_code error) {
 
 void RemoteSubscription::on_messages(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
+  received_ += message_count(header);
   auto [run, count] = run_in(answer, queue_->group());
   if (count == 0) return;
   if (header.message().has_reply_within_ms())
@@ -239,7 +291,7 @@ void RemoteSubscription::on_notice(const control::Answer& answer) {
     queue_->push(NoLast{});
   } else if (answer.has_sync()) {
     sync_state_ = static_cast<SyncState>(answer.sync());
-    queue_->push(Sync{*sync_state_}, position);
+    queue_->push(Sync{sync_state_}, position);
   } else if (answer.has_request_ended()) {
     const control::RequestEnded& ended = answer.request_ended();
     replies_->end(from_proto(ended.id()), error_of(ended.error(), 0, ended.text()));
@@ -274,7 +326,9 @@ void RemoteSubscription::report() {
   if (ending_ == errc::no_such_group && work_.done == work_.received)
     return end(errc::no_such_group);
   if (request_.is(State::waiting) && !ending_) set_timer({}, &RemoteSubscription::subscribe);
-  if (!request_.is(State::joined) || (finished == 0 && taken.freed_bytes == 0)) return;
+  if (!request_.is(State::joined)) return;
+  const bool has_read = update_read();
+  if (finished == 0 && taken.freed_bytes == 0 && !has_read) return;
   control::Progress progress;
   progress.set_anycasts(static_cast<std::uint32_t>(finished));
   control::WorkDone& work = *progress.add_work();
@@ -284,8 +338,22 @@ void RemoteSubscription::report() {
     work.set_finished(last - work_.earlier - static_cast<std::uint64_t>(running));
   work.set_join(request_.id());
   work.set_credit(taken.freed_bytes);
+  work.set_read(read_);
   uplink_.report(std::move(progress));
   confirm_after_publishes();
+}
+
+// Returns whether the number has changed. Taking a job or a request causes no report by itself, so
+// the queue is checked again for as long as it has messages.
+bool RemoteSubscription::update_read() {
+  const auto queued = static_cast<std::int64_t>(queue_->backlog().unread);
+  if (queued != 0 && !std::exchange(rechecks_read_, true)) {
+    uplink_.timers().after(read_check_interval, weakly([](RemoteSubscription& self) {
+                             self.rechecks_read_ = false;
+                             self.report();
+                           }));
+  }
+  return std::exchange(read_, received_ - queued) != received_ - queued;
 }
 
 // The daemon keeps a job until its results are acknowledged, or a crash would lose both. The

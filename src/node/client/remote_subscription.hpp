@@ -43,6 +43,9 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   bool has_joined() const noexcept { return queue_ != nullptr; }  // at any daemon so far
   bool is_joining() const noexcept { return request_.is(State::joining); }
   void on_offline() { request_.interrupt(); }
+  // These two also serve a daemon that is silent for a while, and keeps the connection.
+  void on_unreachable();
+  void on_daemon_back();
   // Offers its waiting jobs to other members, and then ends with shutting_down.
   void stop();
   // Ends at once. What is queued stays there.
@@ -74,9 +77,12 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   void on_messages(const control::AnswerEnvelope& answer);
   void on_notice(const control::Answer& answer);
   void time_out();
+  void await_token(error_code refusal);
+  void watch_token();
 
   void on_progress(bool urgent);
   void report();
+  bool update_read();
   void confirm_after_publishes();
   void send_confirmation(const control::WorkDone& work, std::uint64_t earlier);
   // Confirms the first `count` jobs, apart from the unfinished ones.
@@ -106,8 +112,12 @@ class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscriptio
   std::shared_ptr<FeedQueue> queue_;
   ResumingJoin request_;
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
-  std::uint64_t log_end_ = 0;            // when it first joined, for `until_end`; 0 if unknown
-  std::optional<SyncState> sync_state_;  // the latest; only the reader of a table has one
+  std::uint64_t log_end_ = 0;  // when it first joined, for `until_end`; 0 if unknown
+  SyncState sync_state_ = SyncState::caught_up;  // of the latest Sync event
+  TokenRenewal token_{terms_.token};
+  std::int64_t received_ = 0;   // the messages since the latest Join
+  std::int64_t read_ = 0;       // as in control::WorkDone
+  bool rechecks_read_ = false;  // A timer will call report().
   WorkAccount work_;
   std::set<std::uint64_t> unfinished_;  // as of the latest report
   Jobs set_aside_;                      // until the outcome of a hand-back is known

@@ -9,6 +9,7 @@
 #include <canopy/message.hpp>
 
 #include "base/time.hpp"
+#include "node/client/token_renewal.hpp"
 #include "overlay/wire/control_messages.hpp"
 
 namespace canopy::client {
@@ -34,6 +35,7 @@ struct SubscriberTerms {
   Duration recall_delay_max = {};
   // Whether the running job is about to be aborted, so that another member should get it.
   std::function<bool()> is_aborting = {};
+  TokenSource token = {};
 
   // Is offered each Lost and Gap as it arrives. If it returns true, the event is not queued.
   std::function<bool(const Event&)> takes_loss = {};

@@ -330,6 +330,16 @@ Assessment assess(const NodeFacts& facts) {
   findings.push_back(assess_disk(facts.files));
   if (facts.gateway)
     for (Finding& finding : assess_gateway(*facts.gateway)) findings.push_back(std::move(finding));
+  for (const FarBehindSubscriber& slow : facts.far_behind)
+    findings.push_back(
+        {"backlog", Severity::warning,
+         fmt::format("{} has {} unread messages, the oldest for {} s",
+                     slow.group.empty()
+                         ? "a subscriber of a restricted group"
+                         : fmt::format("the subscriber '{}' of '{}'", slow.name, slow.group),
+                     slow.unread, slow.oldest_wait.count()),
+         "Speed it up, or share the work in a queue group. `canopy subscribers NAME` shows all "
+         "subscribers of a name."});
   assess_settings(facts, findings);
   findings.insert(findings.end(), facts.counted.begin(), facts.counted.end());
   note_postponed("outbound", facts.peers_postponed, "peers", findings);

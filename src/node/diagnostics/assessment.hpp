@@ -86,6 +86,15 @@ struct LogFacts {
   std::string set_aside_remedy = {};
 };
 
+// See is_far_behind(). Both names are empty if the group is restricted, because whoever reads the
+// daemon's health may have no right to that group.
+struct FarBehindSubscriber {
+  std::string group;  // or pattern
+  std::string name;
+  std::uint64_t unread = 0;
+  std::chrono::seconds oldest_wait = {};
+};
+
 struct ListenerCertificate {
   std::string option;  // as in "--http-certificate"
   CertificateTerm term;
@@ -115,6 +124,7 @@ struct NodeFacts {
   std::vector<PeerFacts> peers = {};
   std::vector<PeerDescriptor> failed = {};  // neighbours that have not returned
   std::vector<LogFacts> logs = {};
+  std::vector<FarBehindSubscriber> far_behind = {};
   std::optional<GatewayFacts> gateway = {};
   DaemonFacts daemon = {};
   SharedSettings settings = {};

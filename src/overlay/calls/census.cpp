@@ -7,7 +7,6 @@ namespace canopy::calls {
 
 namespace {
 
-constexpr Duration census_answer_timeout = std::chrono::seconds(4);
 // Most calls need a new link. With more at once, waiting for a dial would use up their time.
 constexpr std::size_t unanswered_calls_max = 128;
 
@@ -24,8 +23,9 @@ std::optional<PeerDescriptor> descriptor_of(const durable::Listing::Leaf& leaf) 
 
 // One call of take_census(). The unanswered calls keep it alive.
 struct CensusRun : std::enable_shared_from_this<CensusRun> {
-  CensusRun(Transport& carrier, Call question, std::function<void(Census&&)> then)
-      : transport(carrier), call(std::move(question)), done(std::move(then)) {}
+  CensusRun(Transport& carrier, Call question, std::function<void(Census&&)> then,
+            Duration time_max)
+      : transport(carrier), call(std::move(question)), done(std::move(then)), timeout(time_max) {}
 
   void ask(const PeerDescriptor& peer) {
     if (census.entries.contains(peer.id)) return;
@@ -42,7 +42,7 @@ struct CensusRun : std::enable_shared_from_this<CensusRun> {
     while (!unasked.empty() && unanswered < unanswered_calls_max) {
       const Id id = unasked.pop();
       const PeerDescriptor& peer = census.entries.at(id).peer;
-      transport.call(peer, call, census_answer_timeout,
+      transport.call(peer, call, timeout,
                      std::bind_front(&CensusRun::answered, shared_from_this(), peer.id));
       ++unanswered;
     }
@@ -60,6 +60,7 @@ struct CensusRun : std::enable_shared_from_this<CensusRun> {
   Transport& transport;
   const Call call;
   const std::function<void(Census&&)> done;
+  const Duration timeout;
   Census census;
   Fifo<Id> unasked;
   std::size_t unanswered = 0;
@@ -82,8 +83,9 @@ void add_leaf(durable::Listing& listing, const PeerDescriptor& leaf) {
 }
 
 void take_census(Transport& transport, const std::vector<PeerDescriptor>& first, Call call,
-                 std::function<void(Census&&)> done) {
-  const auto run = std::make_shared<CensusRun>(transport, std::move(call), std::move(done));
+                 std::function<void(Census&&)> done, Duration timeout) {
+  const auto run =
+      std::make_shared<CensusRun>(transport, std::move(call), std::move(done), timeout);
   for (const PeerDescriptor& peer : first) run->ask(peer);
 }
 

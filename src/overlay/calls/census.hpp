@@ -9,6 +9,7 @@
 namespace canopy::calls {
 
 inline constexpr std::size_t census_peers_max = 8192;
+inline constexpr Duration census_answer_timeout = std::chrono::seconds(4);
 
 struct Census {
   struct Entry {
@@ -24,7 +25,8 @@ struct Census {
 void add_leaf(durable::Listing& listing, const PeerDescriptor& leaf);
 
 // Begins with `first`, which must not be empty. It never completes within the call.
+// The timeout applies to each peer.
 void take_census(Transport& transport, const std::vector<PeerDescriptor>& first, Call call,
-                 std::function<void(Census&&)> done);
+                 std::function<void(Census&&)> done, Duration timeout = census_answer_timeout);
 
 }  // namespace canopy::calls

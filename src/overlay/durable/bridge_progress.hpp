@@ -8,6 +8,14 @@
 namespace canopy::durable {
 
 inline constexpr std::string_view bridge_consumer_prefix = "bridge:";
+inline constexpr std::string_view bridge_subscriber_prefix = "bridge to ";
+
+// How the consumer of the bridge begins whose subscription has this name.
+inline std::string bridge_consumer_stem(std::string_view subscriber) {
+  constexpr std::size_t shown_bytes_max = 80;
+  subscriber.remove_prefix(std::min(subscriber.size(), bridge_subscriber_prefix.size()));
+  return std::string(bridge_consumer_prefix).append(subscriber.substr(0, shown_bytes_max)) + ':';
+}
 
 struct BridgeProgress {
   std::uint64_t next = UINT64_MAX;  // The first position that some bridge has not read.

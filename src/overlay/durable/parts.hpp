@@ -17,7 +17,8 @@ struct Parts {
   Parts& operator=(const Parts&) = delete;
 
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
-    const bool is_census = call.kind() >= Call::LIST_GROUPS && call.kind() <= Call::REPORT_TRAFFIC;
+    const bool is_census =
+        call.kind() >= Call::LIST_GROUPS && call.kind() <= Call::REPORT_SUBSCRIBERS;
     if (call.kind() == Call::SYNC_CATALOG) {
       serve_catalog(from, std::move(call), done);
     } else if (call.kind() == Call::SYNC_NAMES) {

@@ -2,11 +2,10 @@
 //
 // A *scan* reads the table page by page, in the order of the names. It takes only the messages up
 // to the log's end at its first page, and leaves later ones to the replay that follows. So no name
-// ever goes back to an earlier message. The subscriber is current once that replay has reached the
-// log's end at the last page.
+// ever goes back to an earlier message. The subscriber has the table once that replay has reached
+// the log's end at the last page.
 #pragma once
 
-#include <algorithm>
 #include <optional>
 
 #include "overlay/wire/durable_messages.hpp"
@@ -22,11 +21,6 @@ class TableProgress {
     stage_ = Stage::scanning;
     first_ = known + 1;
     with_removals_ = with_removals;
-  }
-  // The subscriber is current once it has the log up to `last`.
-  void replay_to(std::uint64_t last) {
-    if (stage_ == Stage::current) stage_ = Stage::replaying;
-    current_at_ = std::max(current_at_, last);
   }
 
   // While this holds, the subscriber must get neither multicasts nor pages of the log.
@@ -48,34 +42,27 @@ class TableProgress {
   void on_page(const Answer& page) {
     if (!first_name_) scan_end_ = page.head().last();
     first_name_ = page.next_name();
-    current_at_ = page.head().last();
     if (!page.more()) stage_ = Stage::scanned;
   }
   // The subscriber has got all pages.
   void end_scan() { stage_ = Stage::completing; }
 
-  // Returns true, and only once, if the subscriber has become current by reaching `next`.
-  bool becomes_current(std::uint64_t next) {
-    if (is_in_scan() || stage_ == Stage::current || next <= current_at_) return false;
-    stage_ = Stage::current;
-    return true;
-  }
+  // The replay after the scan has reached its end.
+  void complete() { stage_ = Stage::complete; }
 
  private:
   enum class Stage : std::uint8_t {
     scanning,
     scanned,     // The last page is being delivered.
     completing,  // The replay after a scan.
-    replaying,   // The replay after an absence.
-    current,
+    complete,
   };
 
-  Stage stage_ = Stage::replaying;
+  Stage stage_ = Stage::complete;
   std::uint64_t first_ = 0;  // the first position that the scan takes
   std::uint64_t scan_end_ = 0;
   std::optional<std::string> first_name_;  // of the next page; unset before the first page
   bool with_removals_ = false;
-  std::uint64_t current_at_ = 0;
 };
 
 }  // namespace canopy::durable

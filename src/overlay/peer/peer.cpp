@@ -31,6 +31,11 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
       interest_({config.scribe, pastry(), scribe(), host}, index, on_missed(),
                 {[&host] { return host.wall_now(); }, std::bind_front(&Host::keep_names, &host)}) {
   durable_.serve_catalog = std::bind_front(&CatalogReplicas::serve, &catalogs_);
+  memberships_.watch().for_each_follower = [this](const node::SubscriberWatch::Visit& visit) {
+    memberships_.for_each_follower(visit);
+    patterns_.for_each_follower(visit);
+    queue_members_.for_each_follower(visit);
+  };
   index->hide({std::string(placement_group_name), options.cluster});
 }
 

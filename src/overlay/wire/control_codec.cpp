@@ -76,6 +76,7 @@ bool is_valid(const Answer& in, const Buffer& body) {
     case Answer::kMessage: return is_valid(in.message().id()) && has_contents(body, 1);
     case Answer::kMessageBatch: {
       const auto& batch = in.message_batch();
+      if (batch.values()) return is_valid(batch.id());  // run_of_values() checks the body.
       return is_valid(batch.id()) && (batch.named() ? has_named_contents(body, batch.count())
                                                     : has_contents(body, batch.count()));
     }

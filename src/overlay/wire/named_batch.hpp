@@ -34,7 +34,10 @@ struct NamedEntry {
 
   // Appends this entry. Returns the place of `extra` further bytes of content.
   char* append_to(BatchWriter& batch, std::size_t extra = 0) const {
-    char* to = batch.append(size() + extra);
+    return write_to(batch.append(size() + extra));
+  }
+  // Returns the end of the entry.
+  char* write_to(char* to) const noexcept {
     store_big_endian(to, number);
     store_big_endian(to + sizeof(number), static_cast<std::uint16_t>(name.size()));
     return copy_bytes(content, copy_bytes(name, to + named_prefix_size));

@@ -20,7 +20,7 @@ from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, Cr
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
                       ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
                       SubscribeOptions)
-from .subscription import Leaving, Subscription, subscriptions_of
+from .subscription import Leaving, OnSync, Subscription, subscriptions_of
 from .watch import OnChange, Watch
 
 if TYPE_CHECKING:
@@ -123,10 +123,10 @@ class AsyncNode:
         return self.node.take_failures()
 
     async def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
-                        timeout: float | None = 30,
+                        on_sync: OnSync = None, timeout: float | None = 30,
                         **options: Unpack[SubscribeOptions]) -> Subscription:
         """See `Node.subscribe`. Use the subscription's methods that end in `_async`."""
-        subscription = Subscription(self.node._handle, group, options, on_loss, timeout)
+        subscription = Subscription(self.node._handle, group, options, on_loss, on_sync, timeout)
         await subscription._join.run_async()
         return subscription
 

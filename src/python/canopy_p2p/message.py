@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import struct
 from collections.abc import Iterator
+from datetime import datetime, timezone
 from typing import Any, NamedTuple
 
 from ._call import Call
@@ -14,26 +15,58 @@ from .errors import Code, Error, InvalidArgument
 
 MESSAGE, LOST, NO_LAST, PRESENCE, END, REPLY, SYNC = range(1, 8)
 REQUEST, LAST, REMOVAL = 1, 2, 8
-CAUGHT_UP, RESET = 1, 2
-# kind, flags, group, data, size, headers, header_count, epoch, position, count, code, text
-_EVENT = "iIPPNPNQQQqP"
+# stored_at_ms, incarnation, sequence, publisher
+_ORIGIN = struct.Struct("QQQ20s")
+_POINTER = struct.calcsize("P")
+# kind, flags, group, data, size, headers, header_count, epoch, position, count, code, text, origin
+_EVENT = f"iIPPNPNQQQqP{_POINTER}x{_ORIGIN.size}s"
 _HEADER = struct.Struct("PNPN")
 _LIST = struct.Struct("NP")
+# It starts at the address 1. Slicing it is several times as fast as ctypes.string_at().
+MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
+
+
+def _copy_events(batch: Handle) -> tuple[range, bytes]:
+    """The events' addresses and bytes. The library keeps them in one array."""
+    count, items = _LIST.unpack(ctypes.string_at(batch.pointer, _LIST.size))
+    first, *second = (ctypes.c_void_p * min(count, 2)).from_address(items)
+    stride = second[0] - first if second else struct.calcsize(_EVENT + "0P")
+    # Copying them at once is much faster than reading each field.
+    return range(first, first + stride * count, stride), ctypes.string_at(first, stride * count)
 
 
 def events_in(batch: Handle) -> Iterator[tuple[int, tuple[Any, ...]]]:
     """Yields each event's address and fields."""
-    count, items = _LIST.unpack(ctypes.string_at(batch.pointer, _LIST.size))
-    addresses = struct.unpack(f"{count}P", ctypes.string_at(items, count * struct.calcsize("P")))
-    # Copying them at once is much faster than reading each field. The library keeps them together.
-    size = struct.calcsize(_EVENT)
-    stride = addresses[1] - addresses[0] if count > 1 else size
-    events = ctypes.string_at(addresses[0], stride * count)
-    return zip(addresses, struct.iter_unpack(f"{_EVENT}{stride - size}x", events))
+    addresses, events = _copy_events(batch)
+    padding = addresses.step - struct.calcsize(_EVENT)
+    return zip(addresses, struct.iter_unpack(f"{_EVENT}{padding}x", events))
+
+
+def columns_in(batch: Handle, flags: set[int]) -> tuple[list[str], list[bytes], list[int]] | None:
+    """The groups, payloads and positions, if all events are messages with such flags.
+
+    It runs hardly any Python code for each message, and is so twice as fast as `events_in`.
+    """
+    addresses, events = _copy_events(batch)
+
+    def column(index: int) -> Any:
+        code: Any = _EVENT[index]
+        size = struct.calcsize(code)
+        offset = struct.calcsize(_EVENT[:index + 1]) - size
+        return memoryview(events).cast(code)[offset // size::addresses.step // size].tolist()
+
+    if set(column(0)) != {MESSAGE} or not flags.issuperset(column(1)):
+        return None
+    step = addresses.step // _POINTER
+    texts: Any = ctypes.cast(addresses[0] + struct.calcsize("iI"), ctypes.POINTER(ctypes.c_char_p))
+    groups = b"\0".join(texts[0:len(addresses) * step:step]).decode(errors="surrogateescape")
+    payloads = [MEMORY[data - 1:data - 1 + size] for data, size in zip(column(3), column(4))]
+    return groups.split("\0"), payloads, column(8)
 
 
 def text_at(address: int, size: int = -1) -> str:
-    return ctypes.string_at(address, size).decode(errors="surrogateescape")
+    data = ctypes.c_char_p(address).value if size < 0 else MEMORY[address - 1:address - 1 + size]
+    return (data or b"").decode(errors="surrogateescape")
 
 
 def headers_at(address: int, count: int) -> list[tuple[str, str]]:
@@ -69,21 +102,36 @@ class Receipt(NamedTuple):
 class Message:
     """What a subscription receives."""
 
-    __slots__ = ("group", "data", "epoch", "position", "_flags", "_headers", "_request", "_job")
+    __slots__ = ("group", "data", "epoch", "position", "_flags", "_origin", "_headers", "_request",
+                 "_job")
 
-    def __init__(self, group: str, data: bytes, epoch: int, position: int, flags: int) -> None:
+    def __init__(self, group: str, data: bytes, epoch: int, position: int, flags: int,
+                 origin: bytes) -> None:
         self.group = group
         self.data = data
         self.epoch = epoch
         self.position = position
         """With `epoch`, its place in an ordered or durable group, and otherwise 0."""
         self._flags = flags
+        self._origin = origin
         self._job = 0  # its number, if it is a job
         self._headers: list[tuple[str, str]] | None = None
         self._request: tuple[Handle, int] | None = None
 
     def __repr__(self) -> str:
         return f"Message(group={self.group!r}, data={self.data[:80]!r})"
+
+    @property
+    def id(self) -> str:
+        """It names the message in the whole cluster, and stays the same if that comes again."""
+        _, incarnation, sequence, publisher = _ORIGIN.unpack(self._origin)
+        return f"{publisher.hex()}-{incarnation}-{sequence}"
+
+    @property
+    def stored_at(self) -> datetime | None:
+        """When a durable group stored it. Only a message that was read from the log has this."""
+        stored_at_ms = _ORIGIN.unpack(self._origin)[0]
+        return datetime.fromtimestamp(stored_at_ms / 1000, timezone.utc) if stored_at_ms else None
 
     @property
     def headers(self) -> dict[str, str]:

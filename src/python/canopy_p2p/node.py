@@ -27,7 +27,7 @@ from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, Cr
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
                       ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
                       SubscribeOptions)
-from .subscription import Leaving, Subscription, subscriptions_of
+from .subscription import Leaving, OnSync, Subscription, subscriptions_of
 from .watch import OnChange, Watch
 
 if TYPE_CHECKING:
@@ -180,13 +180,15 @@ class Node:
         return None
 
     def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
-                  timeout: float | None = 30, **options: Unpack[SubscribeOptions]) -> Subscription:
+                  on_sync: OnSync = None, timeout: float | None = 30,
+                  **options: Unpack[SubscribeOptions]) -> Subscription:
         """Returns once whatever is published from then on will arrive.
 
         The options are those of `canopy join`, such as `pattern`, `queue_group`, `last`, `from_`
         and `consumer`. With `requests=N`, it takes up to N requests at a time.
+        `on_sync` gets the new `Subscription.state` whenever that changes.
         """
-        subscription = Subscription(self._handle, group, options, on_loss, timeout)
+        subscription = Subscription(self._handle, group, options, on_loss, on_sync, timeout)
         subscription._join.run()
         return subscription
 
@@ -196,7 +198,7 @@ class Node:
         """Returns the last payload of each name in a group with `keep_last`, once it has them all.
 
         The mapping then stays current. Its thread calls `on_change(name, data)` for each change,
-        and `data` is None if the name has been removed.
+        and `data` is None if the name has been removed. The mapping may already have later changes.
         """
         options = {"filter": filter, "token": token, "token_file": token_file}
         watch = Watch(self._handle, group, options, on_change, timeout)
@@ -310,7 +312,8 @@ class Node:
         def replies() -> list[Reply]:
             return [Reply(ctypes.string_at(data, size), code, text_at(peer),
                           dict(headers_at(first, count)) if count else {})
-                    for _, (_, _, _, data, size, first, count, *_, code, peer) in events_in(batch)]
+                    for _, (_, _, _, data, size, first, count, *_, code, peer, _)
+                    in events_in(batch)]
 
         payload, batch = c_data(data), Handle(quick.canopy_events_free)
         return Call(replies, quick.canopy_start_request, self._handle.pointer, c_text(group),

@@ -12,18 +12,19 @@ import weakref
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, Optional
 
 from ._call import Call, no_result
-from ._library import Handle, c_options, c_text, check, lib, milliseconds, quick
+from ._library import Handle, c_options, c_text, check, lib, log, milliseconds, quick
 from ._waiting import Readable, Turn, slices
 from ._workers import RunningJobs, Worker, current_worker
 from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout, error_for
-from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
+from .message import (END, LOST, MEMORY, MESSAGE, PRESENCE, REQUEST, SYNC, Message, events_in,
+                      headers_at, text_at)
+
+OnSync = Optional[Callable[[str], object]]
 
 BATCH_EVENTS = 512
-# It starts at the address 1. Slicing it is several times as fast as ctypes.string_at().
-MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
 
 _subscriptions: weakref.WeakValueDictionary[int, Subscription] = weakref.WeakValueDictionary()
 
@@ -81,19 +82,24 @@ class Subscription:
     """
 
     def __init__(self, node: Handle, group: str, options: Mapping[str, Any],
-                 on_loss: Callable[[Lost], object] | None, timeout: float | None) -> None:
+                 on_loss: Callable[[Lost], object] | None, on_sync: OnSync,
+                 timeout: float | None) -> None:
         """Use `Node.subscribe`."""
-        if on_loss is not None and not callable(on_loss):
-            raise TypeError("on_loss must be a function")
+        for name, function in ("on_loss", on_loss), ("on_sync", on_sync):
+            if function is not None and not callable(function):
+                raise TypeError(f"{name} must be a function")
         self.group = group
         self.members: int | None = None
         """With `presence=True`, the number of members when the latest message was received."""
+        self.state = "caught_up"
+        """Otherwise why messages may be late, such as "no_majority". Receiving updates it."""
         self._node = node
         self._on_loss = on_loss
+        self._on_sync = on_sync
         # What this object has taken can go to another member only when it is closed.
         shares_work = options.get("queue_group") or options.get("requests")
         self._batch_size = 1 if shares_work else BATCH_EVENTS
-        self._taken: deque[Message | Error] = deque()
+        self._taken: deque[Message | Error | str] = deque()  # A text is a new state.
         self._batch = Handle(quick.canopy_events_free)
         self._taking = threading.RLock()
         self._turn = Turn()
@@ -233,18 +239,33 @@ class Subscription:
     def _next(self, takes: bool) -> Message | None:
         """Does not wait. With `takes`, it asks the library if nothing is here."""
         while True:
+            item: Message | Error | str | None
             try:
                 item = self._taken.popleft()
             except IndexError:
+                item = None
+            if type(item) is Message:
+                return item
+            if item is None:
                 if takes and self._take():
                     continue
                 return None
-            if type(item) is Message:
-                return item
-            assert isinstance(item, Error)
-            if not (self._on_loss and isinstance(item, Lost)):
+            if isinstance(item, str):
+                self._enter(item)
+            elif self._on_loss and isinstance(item, Lost):
+                self._on_loss(item)
+            else:
+                assert isinstance(item, Error)
                 raise item
-            self._on_loss(item)
+
+    def _enter(self, state: str) -> None:
+        self.state = state
+        if self._on_sync:
+            self._on_sync(state)
+        elif state == "caught_up":
+            log.info("%s: caught up", self.group)
+        elif state not in ("reset", "behind"):
+            log.warning("%s: out of touch (%s), so what it has may be stale", self.group, state)
 
     def _take(self) -> bool:
         """KeyboardInterrupt can come between any two steps, so the batch stays until it is read."""
@@ -264,14 +285,15 @@ class Subscription:
             self._taken, self._batch = self._convert(batch), Handle(quick.canopy_events_free)
         return True
 
-    def _convert(self, batch: Handle) -> deque[Message | Error]:
-        items: deque[Message | Error] = deque()
+    def _convert(self, batch: Handle) -> deque[Message | Error | str]:
+        items: deque[Message | Error | str] = deque()
         groups: dict[int, str] = {}
         for address, (kind, flags, group, data, size, headers, header_count, epoch, position,
-                      count, code, text) in events_in(batch):
+                      count, code, text, origin) in events_in(batch):
             if kind == MESSAGE:
                 name = groups.get(group) or groups.setdefault(group, text_at(group))
-                message = Message(name, MEMORY[data - 1:data - 1 + size], epoch, position, flags)
+                message = Message(name, MEMORY[data - 1:data - 1 + size], epoch, position, flags,
+                                  origin)
                 if count:
                     message._job = count
                     self._has_had_job = True
@@ -284,6 +306,8 @@ class Subscription:
                 what = f"messages were lost: {count}" if count else "messages may have been lost"
                 cause, advice = text_at(text), f". Note that {text_at(data)}" if size else ""
                 items.append(Lost(f"{self.group}: {what} ({cause}){advice}", count, cause))
+            elif kind == SYNC:
+                items.append(text_at(text))
             elif kind == PRESENCE:
                 self.members = count
             elif kind == END and code:

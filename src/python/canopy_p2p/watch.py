@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
+from collections.abc import Callable, ItemsView, Iterable, Iterator, Mapping, ValuesView
 from typing import Any, Optional
 
 from ._library import Handle, log
 from .errors import Closed, Code, Error, Timeout, error_for
-from .message import CAUGHT_UP, END, MESSAGE, REMOVAL, RESET, SYNC, Message, events_in, text_at
-from .subscription import MEMORY, Subscription
+from .message import (END, LAST, MEMORY, MESSAGE, REMOVAL, SYNC, Message, columns_in, events_in,
+                      text_at)
+from .subscription import Subscription
 
 OnChange = Optional[Callable[[str, Optional[bytes]], object]]
 
@@ -20,7 +21,7 @@ class _Changes(Subscription):
 
     apply: Callable[[Handle], None]
 
-    def _convert(self, batch: Handle) -> deque[Message | Error]:
+    def _convert(self, batch: Handle) -> deque[Message | Error | str]:
         self.apply(batch)
         return deque()
 
@@ -43,9 +44,10 @@ class Watch(Mapping[str, bytes]):
         self._unconfirmed: set[str] = set()  # These names have not come again since a reset.
         self._on_change = on_change
         self._has_caught_up = False
-        self._started = threading.Event()  # It has been current once, or has ended.
+        self._is_loaded = False  # It has been current once.
+        self._started = threading.Event()  # It is loaded, or has ended.
         self._changes = _Changes(node, group, {**options, "last": True, "no_anycast": True}, None,
-                                 timeout)
+                                 None, timeout)
         self._changes.apply = self._apply
 
     def __enter__(self) -> Watch:
@@ -107,50 +109,63 @@ class Watch(Mapping[str, bytes]):
             self._changes.receive()  # It never has a message, so it runs until it fails.
         except Error as error:
             self.error = self.error or error
-            if self._started.is_set() and not isinstance(self.error, Closed):
+            if self._is_loaded and not isinstance(self.error, Closed):
                 log.warning("the watch has ended, so its values are stale: %s", self.error)
         finally:
             self._has_caught_up = False
             self._started.set()
 
     def _apply(self, batch: Handle) -> None:
-        values = self._values
-        for _, (kind, flags, group, data, size, _, _, _, position, _, code,
-                text) in events_in(batch):
-            if kind == MESSAGE:
-                name = text_at(group)
-                if self._unconfirmed:
-                    self._unconfirmed.discard(name)
-                if flags & REMOVAL:
-                    self._remove(name)
-                elif (value := (MEMORY[data - 1:data - 1 + size], position)) != values.get(name):
-                    values[name] = value
-                    if self._on_change:
-                        self._tell(name, value[0])
+        # Only a table that is read again can repeat a value, and its messages have the flag LAST.
+        if columns := columns_in(batch, {0} if self._is_loaded else {0, LAST}):
+            names, payloads, positions = columns
+            self._values.update(zip(names, zip(payloads, positions)))
+            if self._unconfirmed:
+                self._unconfirmed.difference_update(names)
+            self._tell(zip(names, payloads))
+            return
+        for _, (kind, flags, group, data, size, _, _, _, position, _, code, text,
+                _) in events_in(batch):
+            if kind == MESSAGE and flags & REMOVAL:
+                self._remove(text_at(group))
+            elif kind == MESSAGE:
+                self._set(text_at(group), (MEMORY[data - 1:data - 1 + size], position))
             elif kind == SYNC:
-                self._on_sync(code, text_at(text))
+                self._on_sync(text_at(text))
             elif kind == END and code:
                 raise error_for(code, f"{self.group}: {text_at(text)}")
 
-    def _on_sync(self, state: int, name: str) -> None:
-        if state == RESET:
-            self._unconfirmed = set(self._values)
-        while state == CAUGHT_UP and self._unconfirmed:
+    def _on_sync(self, state: str) -> None:
+        if state == "reset":
+            self._unconfirmed.update(self._values)
+        while state == "caught_up" and self._unconfirmed:
             self._remove(self._unconfirmed.pop())
-        if name.endswith("_unreachable") and self._has_caught_up:
-            log.warning("%s: the watched values may be stale (%s)", self.group, name)
-        self._has_caught_up = state == CAUGHT_UP
-        if self._has_caught_up:
+        self._has_caught_up = state == "caught_up"
+        if self._is_loaded:
+            self._changes._enter(state)
+        elif self._has_caught_up:
+            self._is_loaded = True
             self._started.set()
 
-    def _remove(self, name: str) -> None:
-        if self._values.pop(name, None):
-            self._tell(name, None)
+    def _set(self, name: str, value: tuple[bytes, int]) -> None:
+        self._unconfirmed.discard(name)
+        if value != self._values.get(name):
+            self._values[name] = value
+            self._tell([(name, value[0])])
 
-    def _tell(self, name: str, data: bytes | None) -> None:
-        if not self._on_change or not self._started.is_set() or self.error:
+    def _remove(self, name: str) -> None:
+        self._unconfirmed.discard(name)
+        if self._values.pop(name, None):
+            self._tell([(name, None)])
+
+    def _tell(self, changes: Iterable[tuple[str, bytes | None]]) -> None:
+        on_change = self._on_change
+        if not on_change or not self._is_loaded:
             return
-        try:
-            self._on_change(name, data)
-        except Exception:
-            log.exception("%s: on_change has failed for %s", self.group, name)
+        for name, data in changes:
+            if self.error:
+                return
+            try:
+                on_change(name, data)
+            except Exception:
+                log.exception("%s: on_change has failed for %s", self.group, name)

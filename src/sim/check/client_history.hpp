@@ -64,6 +64,13 @@ struct LossRecord {
   std::uint64_t first = 0;  // of a Gap
 };
 
+struct SyncRecord {
+  SyncState state = SyncState::caught_up;
+  MonoTime at = {};
+  std::size_t messages_before = 0;
+  std::size_t losses_before = 0;
+};
+
 // One subscriber, including the subscriptions with which it has resumed.
 struct SubscriberRecord {
   NodeIndex node = 0;
@@ -88,6 +95,7 @@ struct SubscriberRecord {
   boost::system::error_code error = {};     // that failed the join or ended the subscription
   std::vector<ReceivedRecord> received = {};
   std::vector<LossRecord> losses = {};
+  std::vector<SyncRecord> syncs = {};
   std::set<std::size_t> died_with = {};  // the messages in its queue when its peer was killed
 };
 

@@ -89,6 +89,8 @@ void RecordedSubscriber::note(const canopy::Event& event) {
     presence_.members = presence->members;
     presence_.complete = presence->complete;
     presence_.left.insert(presence_.left.end(), presence->left.begin(), presence->left.end());
+  } else if (const auto* sync = std::get_if<Sync>(&event)) {
+    record_.syncs.push_back({sync->state, now, record_.received.size(), record_.losses.size()});
   } else if (const auto* detached = std::get_if<Detached>(&event)) {
     note_end(detached->reason);
   }

@@ -42,6 +42,7 @@ TEST_F(ClientTest, has_the_rights_of_its_token_until_that_is_revoked) {
   EXPECT_EQ(START(Ring, node.async_ring).error(), errc::denied);
   std::ofstream(path("tokens")) << publish_token << " publish\n";
   cluster[0].process().signal(SIGHUP);
+  EXPECT_EQ(next<Sync>(all).state, SyncState::daemon_unreachable);
   EXPECT_EQ(next<Detached>(all).reason, errc::denied);
 }
 

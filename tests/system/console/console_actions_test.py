@@ -262,6 +262,16 @@ class Actions(BrowserCase):
         self.submit("was removed")
         self.assertEqual(self.a.ok("/v1/bridges"), {"bridges": []})
 
+    def test_a_bridge_into_a_group_is_added_and_removed(self):
+        self.make_queue("feeding")
+        self.visit(self.a, "bridges")
+        self.press("Add bridge…")
+        self.submit("Bridged feeding to fed", group="fed", queue="feeding", direction="to_group")
+        self.see("feedingfedrunning", "#bridges")
+        self.press("Remove…")
+        self.submit("was removed")
+        self.assertEqual(self.a.ok("/v1/bridges"), {"bridges": []})
+
     def test_the_clients_of_every_protocol_are_listed(self):
         self.visit(self.a, "clients")
         self.browser.execute_script("""

@@ -7,6 +7,8 @@ from harness.process import free_port
 from support.gateway_daemon import Gateway
 from support.waiting import DEADLINE_S
 
+OUTAGE_EVENTS = ("daemon_unreachable", "log_unreachable", "no_majority", "caught_up")
+
 
 def numbers(first, last, width=0):
     return [str(number).zfill(width) for number in range(first, last + 1)]
@@ -34,9 +36,12 @@ class Follower:
     def events(self):
         return [json.loads(line) for line in self.path.read_text().split("\n")[:-1]]
 
+    def has_had(self, name):
+        return any(event["event"] == name for event in self.events())
+
     def payloads(self):
         return [event.get("payload", event["event"])
-                for event in self.events() if event["event"] != "joined"]
+                for event in self.events() if event["event"] not in ("joined", *OUTAGE_EVENTS)]
 
 
 class Peers:

@@ -5,6 +5,7 @@ import unittest
 
 from durable_case import Follower, Peers, numbers, publish
 from support.cluster_case import ClusterCase, PostgresCase
+from support.waiting import DEADLINE_S
 
 
 def table_of(follower):
@@ -63,6 +64,13 @@ class Embedded(Tables, ClusterCase):
         self.assertTrue(self.store.query("history", "g")["keep_last"])
         self.assertEqual(self.read(), {"f.a": "old"})
 
+    def test_a_reader_that_is_older_than_the_group_ends(self):
+        reader = Follower(self, self.plain, "reader", "g", "--last")
+        self.create("--keep-last")
+        self.plain.cli("publish", "f.a", "1")
+        self.assertEqual(reader.process.wait(DEADLINE_S), 1)
+        self.assertIn("subscribe again", json.dumps(reader.events()[-1]))
+
     def test_a_reader_gets_nothing_that_the_log_has_not_stored(self):
         self.create("--keep-last")
         reader = Follower(self, self.plain, "reader", "g", "--last")
@@ -72,7 +80,7 @@ class Embedded(Tables, ClusterCase):
         self.plain.cli("publish", "g", "job", "--to-one", "--timeout", "1s", status=1)
         self.store.cli("publish", "f.a", "3", "--if-position", 1)
         self.wait(lambda: table_of(reader) == {"f.a": "3"})
-        self.assertEqual([each for each in reader.payloads() if each != "caught_up"], ["1", "3"])
+        self.assertEqual(reader.payloads(), ["1", "3"])
 
     def test_the_line_of_a_removal_differs_from_that_of_an_empty_message(self):
         self.create("--keep-last")
@@ -97,7 +105,7 @@ class Embedded(Tables, ClusterCase):
         self.wait(lambda: table_of(reader) == {"f.a": "1", "f.b": "1"})
 
         away.stop()
-        self.wait(lambda: "daemon_unreachable" in reader.payloads())
+        self.wait(lambda: reader.has_had("daemon_unreachable"))
         self.plain.cli("publish", "f.a", "--remove")
         self.plain.cli("publish", "f.c", "2")
         self.plain.cli("purge", "g")
@@ -106,7 +114,7 @@ class Embedded(Tables, ClusterCase):
         self.assertNotIn("gap", reader.payloads())
 
         self.store.stop()
-        self.wait(lambda: "log_unreachable" in reader.payloads())
+        self.wait(lambda: reader.has_had("log_unreachable"))
         shutil.rmtree(self.store.data)
         shutil.copytree(self.folder / "copy", self.store.data)
         self.restart(self.store)

@@ -62,7 +62,8 @@ class PatternTest(PatternCase):
         self.expect(plain, "3", "13", "23")
         self.assertEqual(self.events(plain, "message")[0]["id"],
                          self.events(subscriber, "message")[3]["id"])
-        self.canopy(self.first, "members", self.name("4"), status=1)
+        self.assertNotIn(self.name("4"), self.canopy(self.first, "groups"))
+        self.assertEqual(self.ask(self.first, "members", self.name("4"))["members"], 1)
         last = self.canopy(self.first, "join", self.name("4"), "--last", "--count", 1)
         self.assertEqual(last, "24\n")
 
@@ -92,7 +93,8 @@ class PatternTest(PatternCase):
 
     def test_only_a_pattern_without_wildcards_is_a_member_of_a_created_group(self):
         def members():
-            return self.ask(self.first, "members", self.name("eu"))["members"]
+            nodes = self.ask(self.first, "tree", self.name("eu"))["nodes"]
+            return sum(node["member"] for node in nodes)
 
         self.canopy(self.first, "create", self.name("eu"))
         literal = self.follow("eu", "--json", "--count", 2)

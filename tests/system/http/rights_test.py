@@ -63,7 +63,7 @@ ACTIONS = [
     *(Action(INSPECTORS, "", verb, f"call {verb}")
       for verb in ("health", "doctor", "rates", "clients", "bridges")),
     *(Action(INSPECTORS, "app.log", verb, verb + " {}")
-      for verb in ("tree", "members", "access", "history")),
+      for verb in ("tree", "members", "subscribers", "access", "history")),
     Action(INSPECTORS, "", "/v1/queues", "queue ls"),
     Action(INSPECTORS, "", "/v1/storage", "storage ls"),
     Action(ADMINS, "", "/v1/gateway/SNS.ListTopics", "topic ls", "", {"server": INSPECTORS}),
@@ -81,7 +81,7 @@ ACTIONS = [
 PREPARATIONS = {"forget": "commit?consumer=c&position={at}", "delete": "create",
                 "remove-bridge": "add-bridge?queue=jobs"}
 ROUTES = {"subscribe": "events", "publish": "messages", "request": "requests"}
-READING = {"subscribe", "tree", "members", "access", "history"}
+READING = {"subscribe", "tree", "members", "subscribers", "access", "history"}
 PLACEMENT = "canopy.placement"
 
 
@@ -295,7 +295,8 @@ class DaemonGroups(RightsCase):
     refusal = "reserved for the daemons"
 
     def test_no_action_disturbs_them(self):
-        harmless = ("create", "set-access", "remove-bridge", "tree", "members", "access", "history")
+        harmless = ("create", "set-access", "remove-bridge", "tree", "members", "subscribers",
+                    "access", "history")
         actions = [each for each in ACTIONS if each.group and not each.api.startswith(harmless)]
         actions += [Action(ADMINS, "", api, server) for api, server in (
             ("create?mode=durable", "create {} --mode durable"),

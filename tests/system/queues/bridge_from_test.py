@@ -3,6 +3,7 @@ import datetime
 import unittest
 
 from bridge_case import BridgeCase, column, message_at
+from support.cluster_case import redrive_to
 
 
 class From(BridgeCase):
@@ -42,6 +43,23 @@ class From(BridgeCase):
         self.assertIn("keeps its position", again.stderr)
         a.cli("publish", "g", "end")
         self.assertEqual(self.take_until_end("q.fifo"), ["two", "end"])
+
+    def test_a_dead_letter_has_its_position_in_the_log(self):
+        a = self.a
+        a.create("dead")
+        a.create("q", RedrivePolicy=redrive_to("dead"))
+        a.cli("bridge", "add", "g", "q", "--from", 2)
+        letters = []
+
+        def has_dead_letter():
+            a.call("ReceiveMessage", "q", VisibilityTimeout=0)
+            letters.extend(a.call("ReceiveMessage", "dead", MessageAttributeNames=["All"])
+                           .get("Messages", []))
+            return letters
+
+        self.wait(has_dead_letter)
+        position = letters[0]["MessageAttributes"]["canopy.position"]["StringValue"]
+        self.assertEqual(a.cli("join", "g", "--from", position, "--count", 1), "two\n")
 
     def test_a_place_that_does_not_exist_adds_no_bridge(self):
         a = self.a

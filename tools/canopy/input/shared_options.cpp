@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 
 #include <canopy/access.hpp>
@@ -9,6 +10,7 @@
 #include "base/list_text.hpp"
 #include "base/options/option_value.hpp"
 #include "base/text_reader.hpp"
+#include "base/user_file.hpp"
 #include "canopy/output/output.hpp"
 #include "common/whole_number.hpp"
 #include "node/convert/access_text.hpp"
@@ -121,6 +123,16 @@ std::string presented_token(const std::string& file) {
       file.empty() ? node::token_of_variable(token_variable) : node::read_token(file);
   if (!read.problem.empty()) throw UsageError(read.problem);
   return std::move(read.verbatim);  // select_token_form() trims it
+}
+
+client::TokenSource token_source(const std::string& file) {
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(resolve_user_path(file, std::getenv("HOME")), ignored))
+    return {};
+  return [file] {
+    node::TokenText read = node::read_token(file);
+    return read.problem.empty() ? std::optional(std::move(read.token)) : std::nullopt;
+  };
 }
 
 void select_token_form(Context& context, const std::vector<std::string>& groups,

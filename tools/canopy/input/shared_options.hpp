@@ -3,6 +3,7 @@
 
 #include "canopy/command.hpp"
 #include "clients/options/call_options.hpp"
+#include "node/client/token_renewal.hpp"
 #include "overlay/wire/content.hpp"
 
 namespace canopy::tools {
@@ -24,6 +25,8 @@ void add_token(Command& command, GroupCommand& given, RequiredGrant grant = &Acc
 void add_token_file(Command& command, std::string& file);
 // The untrimmed token in the file. Without a file, it is that in CANOPY_TOKEN, or empty.
 std::string presented_token(const std::string& file);
+// Reads the file again after a refusal. It is empty unless that is a regular file.
+client::TokenSource token_source(const std::string& file);
 // Trims the token, unless a group's access list names only the untrimmed form. A byte order mark is
 // not part of a token, but stored access lists may have keys that were derived with it. Those
 // groups must stay accessible with the same file. Asks the daemon only if the two forms differ.

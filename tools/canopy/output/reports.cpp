@@ -41,6 +41,15 @@ int report_missing(const json::object& list) {
   return 1;
 }
 
+std::string elapsed_text(std::uint64_t milliseconds) {
+  const std::uint64_t seconds = milliseconds / 1000;
+  const std::uint64_t minutes = seconds / 60;
+  const std::uint64_t hours = minutes / 60;
+  if (hours >= 24) return fmt::format("{}d {}h", hours / 24, hours % 24);
+  return hours > 0 ? fmt::format("{}h {}min", hours, minutes % 60)
+                   : fmt::format("{}min {}s", minutes, seconds % 60);
+}
+
 std::string age_limit_text(std::uint64_t age_ms) {
   return age_ms == 0 ? "unlimited" : format_duration(std::chrono::milliseconds(age_ms));
 }

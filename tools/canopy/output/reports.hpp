@@ -16,6 +16,8 @@ std::uint64_t listed_number(const boost::json::value& row, std::string_view name
 int report_missing(const boost::json::object& list);
 
 inline std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
+// As in "3h 20min".
+std::string elapsed_text(std::uint64_t milliseconds);
 std::string age_limit_text(std::uint64_t age_ms);
 std::string size_limit_text(std::uint64_t bytes);
 

@@ -17,6 +17,7 @@ from harness.waiting import poll, wait_until
 READ_INTERVAL_S = 0.05
 EXIT_TIMEOUT_S = 15
 PATIENT = "--reconnect=forever"
+OUTAGE_EVENTS = ("daemon_unreachable", "no_majority", "log_unreachable", "caught_up")
 
 
 def subscription_of(source: Source) -> str:
@@ -80,7 +81,7 @@ class CommandClients:
         name = self.names[event.get("pattern", event["group"])]
         if event["event"] == "message":
             self.ledger.receive(host, name, event["payload"].encode())
-        elif event["event"] != "joined":
+        elif event["event"] not in ("joined", *OUTAGE_EVENTS):
             self.ledger.reports[name, host].append(line)
 
     def finish(self) -> None:

@@ -1,11 +1,17 @@
-// The bridges from groups into queues and topics.
+// The bridges between groups and queues or topics.
 import { call, changeGroup } from './api.js';
 import { rateMeter } from './chart.js';
 import { div, html } from './dom.js';
 import { makeArn, rate } from './format.js';
-import { button, input, openDialog, rowButton, toast } from './forms.js';
+import { button, input, openDialog, rowButton, select, toast } from './forms.js';
 import { actionColumn, dataTable, filterInput, numberColumn, textColumn } from './table.js';
+import { typedPlace } from './typed_values.js';
 import { badge, card, code, empty, heading, isAdmin, link, muted, poll } from './widgets.js';
+
+const feedsGroup = (bridge) => bridge.direction === 'to_group';
+// Puts two things that stand for the group and the queue into the order of the bridge.
+const inOrder = (bridge, group, queue) => (feedsGroup(bridge) ? [queue, group] : [group, queue]);
+const routeOf = (bridge) => inOrder(bridge, bridge.group, bridge.queue).join(' to ');
 
 const bridgeTrouble = (bridge) => (
   bridge.problem || !bridge.joined ? 2 : Number(bridge.lost + bridge.refused > 0));
@@ -22,49 +28,60 @@ async function addBridge({ group, groupToken }) {
   const { queues } = await call('queues').catch(() => ({ queues: [] }));
   openDialog({
     title: 'Add a bridge',
-    text: 'From now on, each message of the group enters the queue or topic.',
+    text: 'A bridge copies each message of a group into a queue or topic, or moves each message '
+      + 'of a queue into a group.',
     fields: [input('Group', 'group', { required: true, value: group, readonly: Boolean(group) }),
       input('Queue or topic', 'queue', {
         required: true, suggestions: queues.map((queue) => queue.name),
         hint: 'A queue’s name or URL, topic:NAME, or a topic’s ARN',
       }),
+      select('Direction', 'direction', { to_queue: 'Into the queue', to_group: 'Into the group' }),
+      input('Start at', 'from', { hint: 'From a durable group: earliest, a position or a time' }),
       input('Filter', 'filter',
         { hint: 'For a durable group with subjects: a pattern such as orders.eu.>' }),
       !group && input('Group token', 'token',
         { type: 'password', hint: 'For a restricted group' })],
     verb: 'Add',
-    async action({ group: from, queue, filter, token = groupToken() }) {
-      const added = await changeGroup(from, 'add-bridge', { queue, filter }, token.trim());
+    async action({ group: name, from, token = groupToken(), ...values }) {
+      const added = await changeGroup(name, 'add-bridge', { ...values, from: typedPlace(from) },
+        token.trim());
+      if (added.existed && from) toast('The bridge exists, and keeps its position.', 'warn');
       if (added.problem) toast(`The bridge does not work yet: ${added.problem}`, 'warn');
-      return `Bridged ${from} to ${added.queue}.`;
+      return `Bridged ${routeOf(added)}.`;
     },
   });
 }
 
-function removeBridge({ group, queue, url, filter }) {
+function removeBridge(bridge) {
+  const { group, url, filter, direction } = bridge;
   openDialog({
-    title: `Remove the bridge from ${group} to ${queue}?`,
-    text: 'Messages that have arrived stay. Those that are published from now on do not arrive.',
+    title: `Remove the bridge from ${routeOf(bridge)}?`,
+    text: 'Messages that have arrived stay. Further ones do not arrive.',
     verb: 'Remove',
     dangerous: true,
     async action() {
-      await changeGroup(group, 'remove-bridge', { queue: url, filter });
+      await changeGroup(group, 'remove-bridge', { queue: url, filter, direction });
       return 'The bridge was removed.';
     },
   });
 }
 
-function stateView({ problem, joined }) {
+function stateView(bridge) {
+  const { problem, joined } = bridge;
   if (problem) return [badge('failing', 'bad'), ' ', muted(problem)];
+  if (feedsGroup(bridge)) return badge('running', 'good');
   return joined ? badge('joined', 'good') : badge('joining', 'warn');
 }
 
+const endViews = (bridge) => inOrder(bridge,
+  [link('groups', bridge.group), bridge.filter && [' ', code(bridge.filter)]],
+  link(bridge.url.startsWith('arn:') ? 'topics' : 'queues', bridge.target, bridge.queue));
+
 function columns(status) {
   return [
-    textColumn('Group', (bridge) => bridge.group,
-      (bridge) => [link('groups', bridge.group), bridge.filter && [' ', code(bridge.filter)]]),
-    textColumn('Into', (bridge) => bridge.queue, (bridge) => (
-      link(bridge.url.startsWith('arn:') ? 'topics' : 'queues', bridge.target, bridge.queue))),
+    ...['From', 'Into'].map((title, end) => textColumn(title,
+      (bridge) => inOrder(bridge, bridge.group, bridge.queue)[end],
+      (bridge) => endViews(bridge)[end])),
     textColumn('State', (bridge) => bridge.problem, stateView),
     numberColumn('Lost', (bridge) => bridge.lost, undefined, 'bad'),
     numberColumn('Refused', (bridge) => bridge.refused, undefined, 'bad'),
@@ -74,7 +91,7 @@ function columns(status) {
     numberColumn('Backlog', (bridge) => bridge.backlog),
     numberColumn('Rate', (bridge) => bridge.rate, rate),
     isAdmin(status) && actionColumn((bridge) => rowButton('Remove…',
-      `${bridge.group} to ${bridge.queue}`, () => removeBridge(bridge), 'bad')),
+      routeOf(bridge), () => removeBridge(bridge), 'bad')),
   ];
 }
 
@@ -82,10 +99,11 @@ function columns(status) {
 // is hidden while it has none.
 export function bridgesCard({ status, signal, group, groupToken, target, filter }) {
   const meter = rateMeter();
-  const key = (bridge) => JSON.stringify([bridge.group, bridge.url, bridge.filter]);
+  const key = ({ group: name, url, filter: names, direction }) => (
+    JSON.stringify([name, url, names, direction]));
   const table = dataTable({
     id: 'bridges', columns: columns(status), trouble: bridgeTrouble, filter, key,
-    nothing: () => empty('No bridges', 'A bridge feeds a queue or a topic from a group.'),
+    nothing: () => empty('No bridges', 'A bridge connects a group with a queue or a topic.'),
   });
   const errors = poll(signal, 2000, async () => {
     const { bridges } = await call('bridges');
@@ -103,7 +121,7 @@ export function bridgesCard({ status, signal, group, groupToken, target, filter 
 }
 
 export function bridgesPage({ status, signal }) {
-  return [heading('Bridges', 'Queues and topics that subscribe to groups',
+  return [heading('Bridges', 'Groups that feed queues and topics, and queues that feed groups',
     isAdmin(status) && button('Add bridge…', () => addBridge({}), { class: 'solid good' })),
   bridgesCard({ status, signal, filter: filterInput('Filter bridges') })];
 }

@@ -40,6 +40,7 @@ const COLUMNS = [
   numberColumn('In', (client) => client.rateIn, rate),
   numberColumn('Delivered', (client) => client.delivered),
   numberColumn('Out', (client) => client.rateOut, rate),
+  numberColumn('Unread', (client) => client.unread),
   numberColumn('Unsent', (client) => client.unsent_bytes, bytes),
   numberColumn('Connected', (client) => client.connected_ms, duration),
 ];

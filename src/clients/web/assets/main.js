@@ -95,7 +95,7 @@ function showDaemon(state, trouble) {
 function signIn() {
   return new Promise((resolve) => {
     const check = async (values) => {
-      token.set(encodeURI(values.token.trim()));
+      token.set(values.token.trim().replace(/[^!-~]+/g, encodeURI));
       resolve(await call('status'));
     };
     show(() => [div('narrow', card('Sign in', div('padded', form(check,

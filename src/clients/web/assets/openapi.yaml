@@ -118,7 +118,9 @@ paths:
           schema: {type: boolean}
         - name: announce
           in: query
-          description: Start with a `subscribed` event, which shows a page the first event id.
+          description: >-
+            Start with a `subscribed` event, which shows a page the first event id. With `after`,
+            `caught_up` follows the missed messages.
           schema: {type: boolean}
         - name: from
           in: query
@@ -287,7 +289,7 @@ paths:
   /v1/groups/{name}/members:
     get:
       operationId: countMembers
-      summary: Count the peers that have joined a group
+      summary: Count the peers that have subscribers of a name
       x-right: inspect
       parameters: [*group, *groupToken]
       responses:
@@ -298,6 +300,50 @@ paths:
               schema:
                 type: object
                 properties: {members: {type: integer}, complete: {type: boolean}}
+        default: *error
+  /v1/groups/{name}/subscribers:
+    get:
+      operationId: listSubscribers
+      summary: List who in the cluster gets a name, and who is behind
+      x-right: inspect
+      parameters: [*group, *groupToken]
+      responses:
+        "200":
+          description: The name needs no group. Those with most unread messages come first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [subscribers, complete, missing, reasons, silent_logs]
+                properties:
+                  subscribers:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, kind, subscription, unread]
+                      properties:
+                        name: {type: string}
+                        host: {type: string, description: A consumer without a reader has none.}
+                        kind:
+                          type: string
+                          enum: [subscriber, pattern, queue_group, reader, consumer, bridge, log]
+                        subscription: {type: string, description: "Its group, name or pattern."}
+                        queue_group: {type: string}
+                        consumer: {type: string}
+                        unread: {type: integer, description: The messages of all its names.}
+                        oldest_unread_ms: {type: integer}
+                        far_behind: {type: boolean}
+                        refused: {type: boolean, description: The name's access list keeps it out.}
+                        connected: {type: boolean, description: False if a consumer is away.}
+                  complete: {type: boolean}
+                  missing: {type: array, items: {type: string}, description: Silent peers.}
+                  reasons: {type: object, additionalProperties: {type: string}}
+                  silent_logs:
+                    type: array
+                    items: {type: string}
+                    description: Durable groups whose stored consumers could not be read.
+                  withheld: {type: boolean, description: The caller may not see some logs' readers.}
+                  truncated: {type: boolean}
         default: *error
   /v1/groups/{name}/history:
     get:
@@ -645,7 +691,7 @@ paths:
                         group: {type: string}
                         peer: {type: string}
                         subscriber: {type: string}
-                        state: {type: string, enum: [limiting, lagging, losing]}
+                        state: {type: string, enum: [behind, limiting, lagging, losing]}
                         lost: {type: integer, description: During the window. 0 if unknown.}
                   messages_per_s: {type: number}
                   bytes_per_s: {type: number}
@@ -966,7 +1012,7 @@ components:
             event:
               type: string
               enum: [message, lost, gap, presence, no_last, subscribed, skipped, ended, caught_up,
-                     reset, behind, log_unreachable]
+                     reset, behind, log_unreachable, no_majority]
             group: {type: string}
             id: {type: string}
             epoch: *long
@@ -1114,6 +1160,7 @@ components:
               subscriptions: {type: integer}
               published: {type: integer}
               delivered: {type: integer}
+              unread: {type: integer, description: The messages that wait for the client.}
               unsent_bytes: {type: integer}
     Groups:
       type: object

@@ -11,6 +11,7 @@ const SHOWN_PEERS_MAX = 3;
 
 // The worst state comes last.
 const SLOW_STATES = {
+  behind: ['warn', 'Many messages have long waited for it'],
   limiting: ['warn', 'Publishers wait for it'],
   lagging: ['warn', 'Publishers no longer wait for it'],
   losing: ['bad', 'It has lost messages'],

@@ -46,6 +46,19 @@ void collect_findings(Exposition& out, const std::vector<Finding>& findings) {
   }
 }
 
+void collect_far_behind(Exposition& out, const std::vector<node::FarBehindSubscriber>& all) {
+  out.gauge("subscribers_far_behind", "Subscribers for which many messages have long been waiting.",
+            all.size());
+  for (const node::FarBehindSubscriber& slow : all) {
+    if (slow.group.empty()) continue;
+    const Exposition::Labels labels{{"group", slow.group}, {"subscriber", slow.name}};
+    out.gauge("subscriber_unread_messages",
+              "Messages that wait for a subscriber that is far behind.", slow.unread, labels);
+    out.gauge("subscriber_oldest_unread_seconds", "How long the first of those has waited.",
+              slow.oldest_wait.count(), labels);
+  }
+}
+
 void collect_transfers(Exposition& out, TransferBoard& board) {
   for (std::size_t role = 0; role < TransferBoard::roles.size(); ++role) {
     const TransferBoard::Totals totals = board.totals(role, net::mono_now());

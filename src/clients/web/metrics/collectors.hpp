@@ -9,6 +9,7 @@
 #include "clients/web/pubsub/web_context.hpp"
 #include "gateway/aws/statistics.hpp"
 #include "gateway/log_usage.hpp"
+#include "node/diagnostics/assessment.hpp"
 #include "storage/queue/handlers/survey.hpp"
 #include "storage/topic/state/traffic.hpp"
 
@@ -22,6 +23,7 @@ struct RouteCounts {
 using RequestCounts = std::map<std::string_view, RouteCounts>;
 
 void collect_node(Exposition& out, const NodeStatus& status);
+void collect_far_behind(Exposition& out, const std::vector<node::FarBehindSubscriber>& all);
 void collect_findings(Exposition& out, const std::vector<Finding>& findings);
 void collect_transfers(Exposition& out, TransferBoard& board);
 void collect_actions(Exposition& out, const gateway::Statistics& statistics);

@@ -69,7 +69,8 @@ class EventStream final : public ConnectionSink,
     const auto* detached = std::get_if<Detached>(&event);
     const bool may_rewind = std::holds_alternative<Lost>(event) && position.epoch != 0;
     const bool moves = has_mark() || may_rewind || std::holds_alternative<Gap>(event) ||
-                       std::holds_alternative<Sync>(event) || (detached && !detached->reason);
+                       (std::holds_alternative<Sync>(event) && position.epoch != 0) ||
+                       (detached && !detached->reason);
     write_notice(notice_json(event, position), moves ? "id: " + after_text(position) + "\n" : "");
     if (detached) finish();
   }

@@ -116,6 +116,7 @@ class SocketSession final : public net::Protocol,
     const bool confirms = fields.flag("confirm");
     const bool binary = fields.flag("binary");
     JoinOptions options = read_join_options(group, fields, connection_->client(), confirms);
+    options.tells_caught_up = fields.flag("announce") && options.resume_after;
     options.requests = fields.number("requests", 0, socket_requests_max).value_or(0);
     session_.permissions().require_subscription(group, options);
     if (options.requests != 0 && options.pattern)

@@ -72,6 +72,7 @@ void get_events(Exchange& exchange) {
   GroupName group = read_group_name(exchange.name);
   JoinOptions options =
       read_join_options(group, exchange.query, exchange.http->connection()->client(), false);
+  options.tells_caught_up = announce && options.resume_after;
   exchange.session.permissions().require_subscription(group, options);
   exchange.query.refuse_unknown();
   serve_event_stream(exchange.backend, exchange.http, exchange.session.client(), std::move(group),

@@ -83,6 +83,7 @@ void get_metrics(Exchange& exchange) {
                      !error && health.assessment.not_ready.empty() ? 1 : 0);
            if (!error) collect_node(out, health.status);
            if (!error) collect_findings(out, health.assessment.findings);
+           if (!error) collect_far_behind(out, health.far_behind);
            collect_process(out, backend.data_directory);
            collect_transfers(out, backend.hub.transfers);
            collect_http(out, backend.listener->traffic(), backend.counts, backend.requests);

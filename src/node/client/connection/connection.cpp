@@ -223,6 +223,7 @@ void Connection::on_frame(const wire::Frame& frame) {
     return;
   }
   answered_ = true;
+  ++answers_;
   if (decoded->header.minority_notice() && on_notice_) return on_notice_();
   const auto found = handlers_.find(decoded->header.id());
   if (found == handlers_.end()) return;

@@ -45,6 +45,7 @@ class Connection {
   // Its token is the latest that was read from the token file.
   const DaemonAddress& address() const noexcept { return address_; }
   void set_address(DaemonAddress address) { address_ = std::move(address); }
+  std::uint64_t answers_received() const noexcept { return answers_; }  // on all connections
   // See Progress.wants_minority_notices in control.proto.
   void on_minority_notice(std::function<void()> handler) { on_notice_ = std::move(handler); }
 
@@ -94,6 +95,7 @@ class Connection {
   std::uint64_t next_id_ = 1;
   bool hung_up_ = true;
   std::string hangup_reason_;
+  std::uint64_t answers_ = 0;
   bool answered_ = false;  // on any connection so far
   std::optional<Failure> refusal_;
 };

@@ -1,6 +1,9 @@
 #include "node/client/connection/resume_point.hpp"
 
+#include <utility>
+
 #include <canopy/error.hpp>
+#include <canopy/message.hpp>
 
 namespace canopy::client {
 
@@ -49,7 +52,8 @@ bool ResumePoint::note(const control::Answer& answer, WallTime now) {
     arrived_.reset();
   }
   if (answer.has_position()) arrived_ = answer.position();
-  has_last_ |= message_count(answer) != 0 || answer.has_no_last() || answer.has_sync();
+  const bool has_table = answer.sync() == std::to_underlying(SyncState::caught_up);
+  has_last_ |= message_count(answer) != 0 || answer.has_no_last() || has_table;
   return may_have_missed;
 }
 

@@ -16,12 +16,31 @@ void ResumingJoin::start() {
 }
 
 void ResumingJoin::interrupt() {
+  end_replaced();
   uplink_.connection().cancel(id_);
   if (state_ != State::ended) state_ = State::waiting;
   hooks_.interrupted();
 }
 
+void ResumingJoin::replace() {
+  if (state_ == State::joined) replaced_ = id_;
+  state_ = State::waiting;
+  hooks_.interrupted();
+  start();
+}
+
+// Returns whether there was such a request. Its jobs no longer count towards the prefetch.
+bool ResumingJoin::end_replaced() {
+  if (replaced_ == 0) return false;
+  uplink_.connection().cancel(std::exchange(replaced_, 0));
+  control::Progress progress;
+  progress.set_anycasts(UINT32_MAX);
+  uplink_.report(std::move(progress));
+  return true;
+}
+
 void ResumingJoin::cancel() {
+  end_replaced();
   uplink_.connection().cancel(id_);
   uplink_.timers().cancel(retry_);
   state_ = State::ended;
@@ -29,7 +48,9 @@ void ResumingJoin::cancel() {
 
 void ResumingJoin::take(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
-  const bool may_have_missed = point_.note(header, uplink_.wall_now());
+  if (replaced_ != 0 && header.id() == replaced_) return;
+  const bool has_overlapped = end_replaced();
+  const bool may_have_missed = point_.note(header, uplink_.wall_now()) && !has_overlapped;
   if (header.has_failure() && hooks_.retries(header.failure())) {
     uplink_.timers().cancel(retry_);
     if (!uplink_.note_shutdown(header.failure()))

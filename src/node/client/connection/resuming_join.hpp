@@ -42,15 +42,20 @@ class ResumingJoin {
   void start();
   // Ends the present request, if any. Also call it when the uplink goes offline.
   void interrupt();
+  // Continues with a new request. An open one is ignored from now on, but ends only once the new
+  // one has its answer, so that publishers always know a subscriber.
+  void replace();
   void cancel();
 
  private:
+  bool end_replaced();
   void take(const control::AnswerEnvelope& answer);
 
   Uplink& uplink_;
   const Hooks hooks_;
   State state_ = State::waiting;
   std::uint64_t id_ = 0;
+  std::uint64_t replaced_ = 0;  // the request that replace() has left open, or 0
   node::TimerQueue::Entry retry_ = node::TimerQueue::none;
   ResumePoint point_;
 };

@@ -19,6 +19,7 @@ namespace canopy::peer {
 
 // The later states are the worse ones.
 enum class SlowState : std::uint8_t {
+  behind,    // See is_far_behind().
   limiting,  // Publishers wait for the subscriber.
   lagging,   // Publishers have stopped waiting for it.
   losing     // It has lost messages, or may have.
@@ -36,7 +37,7 @@ class TrafficMeter {
     wire::GroupName name;  // last, so that counting touches one cache line
   };
   struct Slow {
-    SlowState state = SlowState::limiting;
+    SlowState state = SlowState::behind;
     std::uint64_t lost = 0;
   };
   // The name and the creator of the group, and the name of the subscription.

@@ -50,6 +50,7 @@ const char* to_string(SyncState state) noexcept {
     case SyncState::reset: return "reset";
     case SyncState::behind: return "behind";
     case SyncState::daemon_unreachable: return "daemon_unreachable";
+    case SyncState::no_majority: return "no_majority";
     case SyncState::log_unreachable: break;
   }
   return "log_unreachable";

@@ -282,6 +282,7 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
   Follower follower(state);
   follower.lag = LagDetector(policy, !state->keeps_jobs());
   follower.subscription().set_paced(follower.lag.paced());
+  watch_.add(follower);
   return follower;
 }
 
@@ -530,6 +531,11 @@ durable::BridgeProgress Memberships::bridge_progress(const Id& id) const {
 std::uint64_t Memberships::routed_messages(const Id& group) const {
   const auto found = groups_.find(group);
   return found == groups_.end() || !found->second.route ? 0 : found->second.route->unnumbered();
+}
+
+void Memberships::for_each_follower(const SubscriberWatch::Visit& visit) {
+  for (auto& [id, group] : groups_)
+    for (Follower& follower : group.subscriptions) visit(follower);
 }
 
 std::size_t Memberships::subscriptions_of(const Id& group) const {

@@ -25,6 +25,7 @@
 #include "overlay/peer/common/host.hpp"
 #include "overlay/peer/memberships/anycast_takers.hpp"
 #include "overlay/peer/memberships/cursors.hpp"
+#include "overlay/peer/memberships/subscriber_watch.hpp"
 #include "overlay/peer/subscriptions/head_starts.hpp"
 #include "overlay/peer/subscriptions/log_reader.hpp"
 #include "overlay/peer/subscriptions/replay_gate.hpp"
@@ -81,6 +82,7 @@ class Memberships {
   RequestBook& requests() noexcept { return requests_; }
   MessageDecoder& decoder() noexcept { return decoder_; }
   SubscriberFlow& flow() noexcept { return flow_; }
+  SubscriberWatch& watch() noexcept { return watch_; }
   AnycastTakers& takers() noexcept { return takers_; }
   Cursors& cursors() noexcept { return cursors_; }
   const Cursors& cursors() const noexcept { return cursors_; }
@@ -90,6 +92,8 @@ class Memberships {
 
   std::size_t subscriptions() const noexcept { return subscriptions_; }
   std::size_t subscriptions_of(const Id& group) const;
+  // Visits the subscriptions to groups, without patterns and queue members.
+  void for_each_follower(const SubscriberWatch::Visit& visit);
   // Those that have reached this peer without the group's tree.
   std::uint64_t routed_messages(const Id& group) const;
   durable::BridgeProgress bridge_progress(const Id& id) const;
@@ -147,6 +151,7 @@ class Memberships {
   JoinedGroups groups_;
   MessageDecoder decoder_{limits_};
   SubscriberFlow flow_{groups_, scribe_, host_, limits_};
+  SubscriberWatch watch_{scribe_, host_};
   AnycastTakers takers_{groups_, scribe_, requests_, decoder_};
   LastFinder last_{groups_, scribe_, interest_, logs_, catalogs_, host_, decoder_};
   Cursors cursors_;

@@ -331,6 +331,11 @@ void PatternSubscriptions::join_trees() {
   }
 }
 
+void PatternSubscriptions::for_each_follower(const SubscriberWatch::Visit& visit) {
+  for (const auto& [key, entry] : entries_)
+    for (Follower& follower : entry->followers()) visit(follower);
+}
+
 void PatternSubscriptions::interrupt() {
   // The loop runs over a copy, because an entry removes itself with its last subscription.
   for (const auto& [key, entry] : std::map(entries_)) {

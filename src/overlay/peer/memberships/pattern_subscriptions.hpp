@@ -30,6 +30,7 @@ class PatternSubscriptions {
   // Ends every subscription because the node stops. Call this before Memberships::end().
   void end(boost::system::error_code reason);
 
+  void for_each_follower(const SubscriberWatch::Visit& visit);
   // Includes joins in progress.
   std::size_t size() const noexcept { return size_; }
 

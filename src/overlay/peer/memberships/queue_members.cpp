@@ -160,6 +160,7 @@ void QueueMembers::activated(std::uint64_t id, bool is_early) {
   state.set_member_start({interest_.awaits_member(peer::direct_join(name, state.options()).filter),
                           interest_.may_be_unknown()});
   join->finish({}, Subscription(member.follower.handle()));
+  memberships_.watch().add(member.follower);  // It passes over a member that is still joining.
   interest_.room_changed(id);
 }
 
@@ -170,6 +171,11 @@ void QueueMembers::remove(std::uint64_t id) {
   const Follower::State& state = member.mapped()->follower.subscription();
   if (state.returns && !state.options().queue_group.empty()) interest_.await_return(id);
   interest_.remove_filter(id);
+}
+
+void QueueMembers::for_each_follower(const SubscriberWatch::Visit& visit) {
+  for (const auto& [id, member] : members_)
+    if (!member->join) visit(member->follower);
 }
 
 void QueueMembers::interrupt() {

@@ -23,6 +23,7 @@ class QueueMembers {
   // Ends every subscription because the node stops.
   void end(boost::system::error_code reason);
 
+  void for_each_follower(const SubscriberWatch::Visit& visit);
   // Includes joins in progress.
   std::size_t size() const noexcept { return members_.size(); }
 

@@ -42,7 +42,11 @@ void ArrivalOrder::stage(std::uint64_t tag, const wire::Batch& batch) {
 void ArrivalOrder::commit() {
   if (staged_.empty()) return;
   std::size_t bytes = 0;
-  for (const Arrival& arrival : staged_) bytes += cost_of(arrival);
+  std::uint64_t messages = 0;
+  for (const Arrival& arrival : staged_) {
+    bytes += cost_of(arrival);
+    messages += arrival.batch.count;
+  }
   if (bytes < shared_frame_bytes_min && bytes_ != 0) {
     for (Arrival& arrival : staged_)
       arrival.batch.body = Buffer::copy_of(arrival.batch.body.view());
@@ -53,6 +57,7 @@ void ArrivalOrder::commit() {
   frame_ = {};
   std::unique_lock lock(*this);
   bytes_ += bytes;
+  backlog_ += {messages, messages};
   std::ranges::move(staged_, std::back_inserter(arrivals_));
   const bool wakes = std::exchange(awaited_, false);
   lock.unlock();
@@ -73,11 +78,14 @@ std::uint64_t ArrivalOrder::overflow() {
   overflowed_ = true;
   commit();
   const std::lock_guard lock(*this);
-  std::uint64_t messages = 0;
-  for (const Arrival& arrival : arrivals_) messages += arrival.batch.count;
   std::erase_if(arrivals_, [](const Arrival& arrival) { return arrival.batch.count != 0; });
   bytes_ = 0;
-  return messages;
+  return std::exchange(backlog_.unread, 0);
+}
+
+node::Backlog ArrivalOrder::backlog() {
+  const std::lock_guard lock(*this);
+  return backlog_;
 }
 
 void ArrivalOrder::take(std::size_t bytes_max, std::vector<Arrival>& taken) {
@@ -89,6 +97,7 @@ void ArrivalOrder::take(std::size_t bytes_max, std::vector<Arrival>& taken) {
     const Arrival& arrival = taken.emplace_back(std::move(arrivals_.front()));
     arrivals_.pop_front();
     bytes += cost_of(arrival);
+    backlog_.unread -= arrival.batch.count;
     flow_bytes += wire::flow_bytes(arrival.batch.body.size(), arrival.batch.count);
   }
   bytes_ -= bytes;

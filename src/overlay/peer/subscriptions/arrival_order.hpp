@@ -14,6 +14,7 @@
 #include <memory>
 #include <vector>
 
+#include "overlay/peer/subscriptions/backlog.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy {
@@ -64,6 +65,9 @@ class ArrivalOrder {
     return std::max(bytes_.load(std::memory_order_relaxed), bytes_max_) - bytes_max_;
   }
 
+  // The messages of routes that wait here, of all subscriptions together.
+  node::Backlog backlog();
+
   // Appends about `bytes_max` to `taken`. If there is nothing, on_ready() follows the next arrival.
   void take(std::size_t bytes_max, std::vector<Arrival>& taken);
   // What the client has taken from here and from the subscriptions' queues, by wire::flow_bytes().
@@ -82,6 +86,7 @@ class ArrivalOrder {
 
   // Guarded by lock().
   std::deque<Arrival> arrivals_;
+  node::Backlog backlog_;
   bool awaited_ = true;  // The client has found nothing, so the next arrival calls on_ready().
 };
 

@@ -38,7 +38,7 @@ class EventLanes {
 
   // Holds multicasts, a queue member's share, reports of losses, and the final Detached.
   Lane& droppable() noexcept { return lanes_.droppable; }
-  // Holds what is never dropped: anycasts, work that was handed back, NoLast and RequestEnded.
+  // Holds what is never dropped: anycasts, work that was handed back, NoLast, Sync, RequestEnded.
   Lane& kept() noexcept { return lanes_.kept; }
   std::size_t kept_size() const noexcept { return lanes_.kept.size(); }
   bool empty() const noexcept { return lanes_.droppable.empty() && lanes_.kept.empty(); }

@@ -29,6 +29,13 @@ void Follower::enter(Stage next) noexcept {
   stage_ = next;
 }
 
+// The positions of different epochs cannot be subtracted, so only the latest epoch counts.
+std::uint64_t Follower::unqueued(const scribe::OrderHistory* history) const noexcept {
+  if (!history || history->end() <= position_) return 0;
+  const wire::Position end = history->end();
+  return end.sequence - (end.epoch == position_.epoch ? position_.sequence : 0);
+}
+
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
                          const scribe::OrderHistory* history, const Translate& translate,
                          const wire::CursorMark& mark) {

@@ -75,6 +75,11 @@ class Follower {
   bool takes_marks = false;  // for its subscriber's cursor
   std::unique_ptr<Resuming> resuming;
 
+  // These two belong to SubscriberWatch. A subscriber that is not current is owed `caught_up`.
+  enum class Currency : std::uint8_t { current, cut_off, catching_up };
+  Currency currency = Currency::current;
+  BacklogAge backlog_age;
+
   // Whether its subscriber has chosen the policy `drop`. A log's reader always has it in `lag`.
   bool drops() const noexcept { return (reader ? live_policy : lag.policy()) == FlowPolicy::drop; }
   bool is_catching_up() const { return resuming && resuming->progress.is_catching_up(); }
@@ -87,6 +92,9 @@ class Follower {
 
   // Whether it has been given a message of an ordered group, other than by a Resumption.
   bool has_position() const noexcept { return static_cast<bool>(position_); }
+  // Whether it is owed earlier messages of an ordered group, and how many the history has.
+  bool is_behind() const noexcept { return stage_ != Stage::live; }
+  std::uint64_t unqueued(const scribe::OrderHistory* history) const noexcept;
   // It waits for other peers, while the history that it will need fills up.
   bool is_starting() const noexcept { return stage_ == Stage::replaying || (held_ && position_); }
 

@@ -81,13 +81,17 @@ LogReader::LogReader(durable::Client& client, const interest::CreatedNames& name
 void LogReader::ask(durable::Call call, Step then) {
   if (options_.resume_after) call.set_epoch(options_.resume_after->epoch);
   if (progress_) call.set_epoch(progress_->head().epoch());
-  if (table_ && !unanswered_ticks_) unanswered_ticks_ = 0;
+  if (contact_ == Contact::answered) {
+    contact_ = Contact::asking;
+    asked_at_tick_ = ticks_;
+  }
   client_.call(std::move(call), [weak = weak_from_this(), then](durable::Answer&& answer) {
     const auto self = weak.lock();
     if (!self) return;
     // An open subscription outlasts any outage. The tree reports the deletion of the group.
     const errc error = error_of(answer);
-    const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
+    const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported ||
+                       error == errc::protocol;
     self->reading_ = false;
     if (error == errc{}) {
       self->on_log_answered(answer.head());
@@ -179,7 +183,7 @@ void LogReader::open() {
 
 void LogReader::on_opened(const durable::Answer& answer) {
   const durable::Head& head = answer.head();
-  if (!choose_table(head)) return;
+  if (!choose_table(answer)) return;
   const auto after = std::exchange(options_.resume_after, std::nullopt);
   const std::uint64_t next = after ? resume(answer, *after) : answer.position();
   progress_ = std::make_unique<durable::ReadProgress>(head, next);
@@ -200,6 +204,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
   const bool rewinds = after && durable::is_of_log(head, after->epoch) && after->sequence >= next;
   const StreamPosition start = durable::position_in(head, std::max(next - 1, marked_last_));
   if (join_) subscription_->set_position(rewinds ? *after : start);
+  if (subscription_->wants_caught_up.exchange(false)) catches_up_at_ = head.last();
   if (table_) open_table(head, after);
   access_version_ = client_.host().scribe.access_version(group_);
   if (reader_ != 0) keep_lease();
@@ -404,6 +409,7 @@ void LogReader::on_page(const durable::Answer& answer) {
     while (!early_.empty()) early_.pop();
     marked_last_ = 0;
     last_heard_ = 0;
+    if (catches_up_at_) catches_up_at_ = head.last();
     set_end(head);
     subscription_->push(Lost{lost, true, LossCause::restored},
                         durable::position_in(head, table_ ? 0 : progress_->next() - 1));
@@ -534,10 +540,8 @@ bool LogReader::check_subject(Run& run) {
 // Queues the run's messages from the next position up to the end. The run must not start after the
 // next position. Returns false if it has to wait, for room, an access list or the end.
 bool LogReader::deliver(Run& run) {
-  if (is_in_scan()) {
-    run.message.last = true;
-    return check_subject(run) && (run.skipped || subscription_->offer(run.message));
-  }
+  if (is_in_scan())
+    return check_subject(run) && (run.skipped || subscription_->offer(run.message, run.count));
 
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
@@ -614,8 +618,16 @@ void LogReader::tick() {
 durable::BridgeProgress LogReader::progress() const {
   if (!progress_) return {};
   const std::uint64_t queued =
-      std::min<std::uint64_t>(subscription_->queued_events(), progress_->next());
+      std::min<std::uint64_t>(subscription_->backlog().unread, progress_->next());
   return {progress_->next() - queued, std::max(last_heard_, progress_->head().last()), queued != 0};
+}
+
+std::uint64_t LogReader::unqueued() const {
+  if (!progress_) return 0;
+  const std::uint64_t last =
+      std::min(end_.value_or(UINT64_MAX), std::max(last_heard_, progress_->head().last()));
+  const std::uint64_t next = std::max(progress_->next(), progress_->head().first());
+  return last + 1 - std::min(last + 1, next);
 }
 
 void LogReader::report_unread() {

@@ -45,6 +45,11 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // Multicasts were lost. That matters only if the log is deleted before they have been read.
   void on_lost() noexcept { lost_since_tick_ = true; }
   bool is_joining() const noexcept { return join_ != nullptr; }
+
+  // Whether it leaves out the log's messages with this name.
+  bool skips(std::string_view name) const;
+  // The messages that are known to be in the log, and are not in the subscriber's queue yet.
+  std::uint64_t unqueued() const;
   durable::BridgeProgress progress() const;
   // Reports the messages that the subscriber will never get, because the log has been deleted.
   // stop() does this too if its reason is no_such_group.
@@ -77,12 +82,12 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool add_page(const durable::Answer& answer);
   bool add_chunk(const std::string& bytes, std::uint64_t& end);
   void add_named(Message first, const durable::Chunk& chunk);
-  bool skips(std::string_view name) const;
-  bool choose_table(const durable::Head& head);
+  bool choose_table(const durable::Answer& opened);
   void open_table(const durable::Head& head, const std::optional<StreamPosition>& after);
   void scan_table(SyncState reason);
   bool read_table();
   void on_values(const durable::Answer& answer);
+  bool add_values(const durable::Answer& answer);
   void announce_if_current();
   void watch_log();
   void on_log_answered(const durable::Head& head);
@@ -132,7 +137,12 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // --- The table ---
   bool wants_table_ = false;                     // if the log has one
   std::optional<durable::TableProgress> table_;  // set once such a log is open
-  std::optional<int> unanswered_ticks_;          // since the oldest call that has not succeeded
+
+  // --- Sync events ---
+  enum class Contact : std::uint8_t { answered, asking, unreachable };
+  Contact contact_ = Contact::answered;
+  std::uint64_t asked_at_tick_ = 0;             // of the oldest call that has not succeeded
+  std::optional<std::uint64_t> catches_up_at_;  // `caught_up` is due after this position.
 
   // --- Multicasts ---
   EarlyRuns early_;

@@ -5,12 +5,11 @@
 #include "base/error_text.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/subscriptions/log_reader.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
+#include "overlay/wire/value_batch.hpp"
 
 namespace canopy::node {
 namespace {
-
-// The subscriber is told that the log is unreachable after so many ticks without an answer.
-constexpr int unanswered_ticks_max = 3;
 
 boost::system::error_code missing_table() {
   return with_text(errc::unsupported, ErrorCause::none,
@@ -20,8 +19,17 @@ boost::system::error_code missing_table() {
 
 }  // namespace
 
-// Decides whether the subscription reads the table. Returns false if it has failed for lack of one.
-bool LogReader::choose_table(const durable::Head& head) {
+// Decides whether the subscription reads the table. Returns false if it has failed instead.
+bool LogReader::choose_table(const durable::Answer& opened) {
+  const durable::Head& head = opened.head();
+  // A subscription that was taken over gets only the group's own name, and would miss the values.
+  if (taken_over_at_ && subscription_->options().last && head.keep_last() &&
+      opened.has_subjects()) {
+    fail(with_text(errc::conflict, ErrorCause::none,
+                   "the group was created with --keep-last after this subscription began: "
+                   "subscribe again to read its names"));
+    return false;
+  }
   if (!wants_table_) return true;
   if (head.keep_last()) {
     table_.emplace();
@@ -41,7 +49,7 @@ void LogReader::open_table(const durable::Head& head, const std::optional<Stream
   } else if (after->sequence == 0 || progress_->next() != after->sequence + 1) {
     scan_table(SyncState::reset);
   } else {
-    table_->replay_to(head.last());
+    catches_up_at_ = head.last();
   }
 }
 
@@ -77,6 +85,7 @@ void LogReader::on_values(const durable::Answer& answer) {
       head.identity() != earlier.identity() ||
       durable::shared_length(head, durable::position_in(earlier, earlier.last())) < earlier.last();
   if (!has_gone_back) table_->on_page(answer);
+  catches_up_at_ = head.last();
   *progress_ = durable::ReadProgress(head, table_->scan_end() + 1);
   // Multicasts are ignored during a scan.
   progress_->poll();
@@ -85,32 +94,33 @@ void LogReader::on_values(const durable::Answer& answer) {
     scan_table(SyncState::reset);
     return read();
   }
-  for (const std::string& bytes : answer.chunks()) {
-    std::uint64_t any_position = UINT64_MAX;
-    if (!add_chunk(bytes, any_position)) return fail(errc::protocol);
-  }
+  if (!add_values(answer)) return fail(errc::protocol);
   last_time_ = 0;
   on_drained();
 }
 
-void LogReader::announce_if_current() {
-  if (!table_ || unanswered_ticks_ > unanswered_ticks_max) return;
-  if (!table_->becomes_current(progress_->next())) return;
-  const std::uint64_t last = progress_->next() - 1;
-  subscription_->push(Sync{SyncState::caught_up}, durable::position_in(progress_->head(), last));
-  if (options_.until_end) end_ = last;
-}
-
-void LogReader::watch_log() {
-  if (!unanswered_ticks_ || *unanswered_ticks_ > unanswered_ticks_max) return;
-  ++*unanswered_ticks_;
-  if (*unanswered_ticks_ > unanswered_ticks_max)
-    subscription_->push(Sync{SyncState::log_unreachable});
-}
-
-void LogReader::on_log_answered(const durable::Head& head) {
-  if (unanswered_ticks_ > unanswered_ticks_max) table_->replay_to(head.last());
-  unanswered_ticks_.reset();
+// Returns false if a batch is malformed. One stays whole unless it has a restricted name.
+bool LogReader::add_values(const durable::Answer& answer) {
+  const auto is_restricted = [this](std::string_view name) {
+    return name != name_.name && subject_rights_.is_restricted(name);
+  };
+  for (const durable::ValueBatch& batch : answer.values()) {
+    auto [run, count] = run_of_values(name_.creator, Payload(batch.body()), batch.count());
+    if (count == 0) return false;
+    bool has_restricted = false;
+    for (wire::BatchReader reader(batch.body(), count); !reader.done() && !has_restricted;)
+      has_restricted = is_restricted(wire::ValueEntry::parse(reader.next()).message.name);
+    if (!has_restricted) {
+      page_.push_back({std::move(run), count});
+      continue;
+    }
+    for (Event& event : events_of(std::move(run), count)) {
+      Run& value = page_.emplace_back(std::get<Message>(std::move(event)), 1);
+      if (is_restricted(value.message.group.name))
+        value.restricted_subject = value.message.group.name;
+    }
+  }
+  return true;
 }
 
 }  // namespace canopy::node

@@ -1,7 +1,9 @@
 #include "overlay/peer/subscriptions/message_run.hpp"
 
+#include <cstring>
+
 #include "overlay/peer/common/values.hpp"
-#include "overlay/wire/named_batch.hpp"
+#include "overlay/wire/value_batch.hpp"
 
 namespace canopy::node {
 namespace {
@@ -14,23 +16,32 @@ void fill(Message& message, const wire::NamedEntry& entry, const Payload& batch)
       Payload(batch.owner(), wire::BatchReader(entry.content, 1).next_payload(message.headers));
 }
 
+void fill(Message& message, const wire::ValueEntry& entry, const Payload& batch) {
+  message.epoch = entry.epoch;
+  message.position = entry.position;
+  message.stored_at_ms = entry.time_ms;
+  std::memcpy(message.id.publisher.bytes.data(), entry.publisher.data(), entry.publisher.size());
+  message.id.incarnation = entry.incarnation;
+  fill(message, entry.message, batch);
+}
+
 // Whether the entry can stand `distance` places after `first` in a run with one name.
 bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::uint32_t distance) {
   return entry.number == first.number + distance && entry.name == first.name;
 }
 
+template <class Entry>
 [[gnu::noinline]] void take_from_mixed_run(Message& run, std::uint32_t count, std::uint32_t taken,
                                            std::vector<Event>* events) {
   wire::BatchReader reader(run.payload.view(), count);
   const Payload batch = std::exchange(run.payload, {});
   for (std::uint32_t i = 0; i < taken; ++i) {
     const std::string_view entry = reader.next();
-    if (events)
-      fill(std::get<Message>(events->emplace_back(run)), wire::NamedEntry::parse(entry), batch);
+    if (events) fill(std::get<Message>(events->emplace_back(run)), Entry::parse(entry), batch);
     if (run.epoch != 0) ++run.position;
   }
   if (count - taken == 1) {
-    fill(run, wire::NamedEntry::parse(reader.next()), batch);  // A run of one is a plain message.
+    fill(run, Entry::parse(reader.next()), batch);  // A run of one is a plain message.
   } else {
     run.payload = Payload(batch.owner(), reader.rest());
   }
@@ -41,7 +52,9 @@ bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::
 // Inlining the copy of a Message saves a call for each of its members.
 [[gnu::flatten]] void take_from_run(Message& run, std::uint32_t count, std::uint32_t taken,
                                     std::vector<Event>* events) {
-  if (run.group.name.empty()) return take_from_mixed_run(run, count, taken, events);
+  if (run.group.name.empty())
+    return is_value_run(run) ? take_from_mixed_run<wire::ValueEntry>(run, count, taken, events)
+                             : take_from_mixed_run<wire::NamedEntry>(run, count, taken, events);
   wire::BatchReader reader(run.payload.view(), count);
   const Payload batch = std::exchange(run.payload, {});
   for (std::uint32_t i = 0; i < taken; ++i) {
@@ -110,9 +123,26 @@ Run run_of_named(Message common, const wire::Batch& batch, std::size_t payload_b
   return run;
 }
 
+Run run_of_values(std::string creator, const Payload& batch, std::uint32_t count) {
+  if (!wire::is_value_batch(batch.view(), count)) return {};
+  Run run{{}, count};
+  run.message.group.creator = std::move(creator);
+  run.message.last = true;
+  run.message.payload = batch;
+  if (count == 1) fill(run.message, wire::ValueEntry::parse(batch.view()), batch);
+  return run;
+}
+
 void split_mixed_run(const Message& run, std::uint32_t count,
                      const std::function<void(const Message&, std::uint32_t)>& visit) {
   Message part = run;
+  if (is_value_run(run)) {
+    for (wire::BatchReader reader(run.payload.view(), count); !reader.done();) {
+      fill(part, wire::ValueEntry::parse(reader.next()), run.payload);
+      visit(part, 1);
+    }
+    return;
+  }
   for (wire::BatchReader reader(run.payload.view(), count); !reader.done();) {
     const wire::NamedEntry first = wire::NamedEntry::parse(reader.next());
     wire::BatchWriter writer;

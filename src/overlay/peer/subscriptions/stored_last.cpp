@@ -3,7 +3,7 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/removal_header.hpp"
 #include "overlay/peer/common/values.hpp"
-#include "overlay/wire/batch.hpp"
+#include "overlay/wire/value_batch.hpp"
 
 namespace canopy::node {
 namespace {
@@ -20,14 +20,17 @@ wire::Multicast message_at(const durable::Chunk& chunk, std::uint32_t index) {
 
 // The page starts at the subject, so that its first message decides.
 StoredLast stored_value(const durable::Answer& page, std::string_view subject) {
-  durable::Chunk chunk;
-  if (page.chunks().empty()) return {};
-  const bool is_parsed = durable::parse(page.chunks(0), chunk);
-  std::string_view names = chunk.names();
-  if (!is_parsed || !durable::is_valid(chunk) || names.empty() || wire::take_name(names) != subject)
-    return {};
-  if (node::is_removal(chunk.batch())) return {.is_removed = true};
-  return {message_at(chunk, 0)};
+  if (page.values().empty()) return {};
+  const durable::ValueBatch& batch = page.values(0);
+  if (!wire::is_value_batch(batch.body(), batch.count())) return {};
+  const auto value = wire::ValueEntry::parse(wire::BatchReader(batch.body(), batch.count()).next());
+  if (value.message.name != subject) return {};
+  if (node::is_removal(value.message.content)) return {.is_removed = true};
+  wire::Multicast message;
+  message.id = {durable::id_in(std::string(value.publisher)).value(), value.incarnation,
+                value.message.number};
+  message.body = Buffer::copy_of(value.message.content);
+  return {std::move(message)};
 }
 
 // Returns the page's message at `position`, if it has this subject. The subject must be checked,

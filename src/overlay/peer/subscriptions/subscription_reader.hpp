@@ -10,6 +10,7 @@
 
 #include <canopy/subscription.hpp>
 
+#include "overlay/peer/subscriptions/backlog.hpp"
 #include "overlay/wire/cursor.hpp"
 
 namespace canopy::detail {
@@ -84,6 +85,10 @@ class SubscriptionReader {
   std::atomic<bool> returns = false;
   // The subscriber may commit after the last event, so it keeps its consumer until it leaves.
   std::atomic<bool> commits_late = false;
+  // The subscriber is not current, and waits for `caught_up`. The overlay takes the request.
+  std::atomic<bool> wants_caught_up = false;
+  // The messages that a daemon has taken for its client, and that the client has not read.
+  std::atomic<std::uint64_t> unread_at_client = 0;
   // What the join itself adds to the cursor. It is unset if the subscription has no cursor.
   wire::CursorMark first_mark;
 
@@ -117,6 +122,8 @@ class SubscriptionReader {
   virtual std::string cursor() = 0;
   // The number of queued events, with every message of a run.
   virtual std::size_t queued_events() = 0;
+  // The queued messages and `unread_at_client`.
+  virtual node::Backlog backlog() = 0;
   // Takes events without waiting. If it leaves none, `ready` is called once there are some again,
   // as in take_runs().
   virtual Polled poll(std::size_t max_events, std::function<void()> ready) = 0;
@@ -141,7 +148,8 @@ class SubscriptionReader {
   virtual void finish_jobs(std::uint64_t count) = 0;
 
  protected:
-  explicit SubscriptionReader(JoinOptions options) : options_(std::move(options)) {}
+  explicit SubscriptionReader(JoinOptions options)
+      : wants_caught_up(options.tells_caught_up), options_(std::move(options)) {}
 
   const JoinOptions options_;
   bool has_subjects_ = false;

@@ -13,8 +13,9 @@
 // (work_returns.hpp). It has no mutex or executor: node/client/shared_queue.hpp adds them, and
 // makes it thread-safe.
 //
-// The state lies in parts that have no locks and call nobody back. This class does all locking,
-// keeps the parts consistent with each other, and wakes the subscriber and the sources.
+// subscription_work.cpp has the functions for work and for requests. The state lies in parts that
+// have no locks and call nobody back. This class does all locking, keeps the parts consistent with
+// each other, and wakes the subscriber and the sources.
 #pragma once
 
 #include <atomic>
@@ -114,6 +115,7 @@ class SubscriptionState : public SubscriptionReader,
   void keep_cursor() final;
   std::string cursor() final;
   std::size_t queued_events() final;
+  node::Backlog backlog() final;
   // Whether the subscriber has left, or has taken the last event and does not commit late.
   bool is_finished();
   Polled poll(std::size_t max_events, std::function<void()> ready) final;
@@ -204,9 +206,9 @@ class SubscriptionState : public SubscriptionReader,
     push_notice(lanes_.droppable(), lost, rewound_to, mark);
   }
   void push(const NoLast& none) { push_notice(lanes_.kept(), none); }
-  // Only for a durable group, whose events are never dropped. `position` is as for Lost.
+  // `position` is as for Lost.
   void push(const Sync& sync, const StreamPosition& position = {}) {
-    push_notice(lanes_.droppable(), sync, position);
+    push_notice(lanes_.kept(), sync, position);
   }
   // Becomes one with that which was not taken yet.
   void push(Presence presence);
@@ -265,7 +267,9 @@ class SubscriptionState : public SubscriptionReader,
   }
   std::uint64_t job_room() const noexcept;
   std::uint32_t unprocessed_jobs() const noexcept;
-  void release_jobs(std::uint64_t count);
+  void release_jobs(std::uint64_t count) {
+    if (jobs_.finish(count) && options_.prefetch != 0 && room_signal_) room_signal_->raise();
+  }
 
   void copy_if_it_waits(Message& message) const;
   std::uint64_t next_number();
@@ -321,6 +325,7 @@ class SubscriptionState : public SubscriptionReader,
   std::function<void()> ready_;
   ReadPosition position_;
   std::uint64_t consumed_ = 0;  // in all, by wire::flow_bytes()
+  node::Backlog queued_;        // the messages of `lanes_`
   JobCount jobs_;
   EventLanes lanes_;
   QueueSpace space_;  // Every event in `lanes_` is counted here, and every job also in `jobs_`.

@@ -349,6 +349,7 @@ struct Multicast {
   std::vector<std::pair<std::string, std::string>> headers;
   Buffer body;
   std::string shown_group = {};  // if it is not that of the bridge
+  std::uint64_t position = 0;    // in the log of a durable group, or else 0
 };
 // Each becomes at most one message, whatever is asked again. The result is a
 // Bridge, with these counted. An action that has nothing to store only reads the bridge.

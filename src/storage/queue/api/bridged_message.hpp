@@ -11,6 +11,7 @@
 namespace canopy::queue {
 
 inline constexpr const char* encoding_attribute = "canopy.encoding";
+inline constexpr const char* position_attribute = "canopy.position";
 inline constexpr const char* message_group_attribute = "canopy.message-group";
 // A body cannot be empty, and common base64 decoders skip line feeds.
 inline constexpr std::string_view encoded_empty_payload = "\n";
@@ -20,7 +21,7 @@ inline constexpr std::string_view by_key_suffix = "\n\nkey";
 // These count against no limit of a queue.
 inline bool is_bridge_attribute(std::string_view name) {
   return name == "canopy.group" || name == "canopy.publisher" || name == "canopy.incarnation" ||
-         name == "canopy.sequence" || name == encoding_attribute ||
+         name == "canopy.sequence" || name == position_attribute || name == encoding_attribute ||
          name == message_group_attribute || name == key_header || name == trail_header;
 }
 

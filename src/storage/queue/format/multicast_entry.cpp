@@ -63,6 +63,8 @@ MulticastEntry entry_of(Multicast multicast, std::string_view shown_group, bool 
   SendEntry& entry = made.entry;
   entry.attributes = attributes_of(
       multicast.id, multicast.shown_group.empty() ? shown_group : multicast.shown_group);
+  if (multicast.position != 0)
+    entry.attributes[position_attribute] = {"Number", false, std::to_string(multicast.position)};
   made.headers_left_out = add_headers(entry.attributes, multicast, limits);
   made.encoded = multicast.body.view().empty() || !is_message_text(multicast.body.view());
   if (made.encoded) {

@@ -7,6 +7,7 @@
 //   canopy.incarnation  of that peer, a Number; larger for a later boot
 //   canopy.sequence     of the message in that boot, a Number; with the two above
 //                       it names the message for ever
+//   canopy.position     in the log, a Number, only if the group is durable
 //   canopy.encoding     "base64", only if the body is
 //   canopy.message-group  with `by_key`, the key, or its SHA-256 if SQS forbids it as a group
 // Behind them come the publisher's headers, as many as a client may send, in

@@ -8,21 +8,13 @@ namespace {
 
 namespace json = boost::json;
 
-std::string uptime_text(std::uint64_t seconds) {
-  const std::uint64_t minutes = seconds / 60;
-  const std::uint64_t hours = minutes / 60;
-  if (hours >= 24) return fmt::format("{}d {}h", hours / 24, hours % 24);
-  return hours > 0 ? fmt::format("{}h {}min", hours, minutes % 60)
-                   : fmt::format("{}min {}s", minutes, seconds % 60);
-}
-
 int run_peers(Context& context) {
   const json::object list = call_verb(context, "peers", {}, {});
   std::vector<std::vector<std::string>> rows{
       {"NAME", "VERSION", "UPTIME", "MEMORY", "CPU TIME", "FILES", "GATEWAY"}};
   for (const json::value& peer : list.at("peers").as_array())
     rows.push_back({listed_text(peer, "name"), listed_text(peer, "version"),
-                    uptime_text(listed_number(peer, "uptime_ms") / 1000),
+                    elapsed_text(listed_number(peer, "uptime_ms")),
                     rounded_size(listed_number(peer, "memory_bytes")),
                     fmt::format("{:.1f} s", peer.at("cpu_seconds").to_number<double>()),
                     std::to_string(listed_number(peer, "open_files")),

@@ -140,6 +140,7 @@ void declare_top(Command& command) {
       "On a terminal it repeats until Ctrl-C. Rates count what is published, however many get "
       "it.\n"
       "Publishers and subscribers are daemons. All inboxes count as _INBOX.>.\n\n"
+      "behind    Many messages have long waited for it: see `canopy subscribers NAME`.\n"
       "limiting  Publishers wait for this subscriber.\n"
       "lagging   Publishers have stopped waiting for it.\n"
       "losing    It has lost messages during the interval, or may have.\n\n"

@@ -201,7 +201,7 @@ void declare_bridge(Command& command) {
       "In a queue, a message has the attributes canopy.group, canopy.publisher,\n"
       "canopy.incarnation and canopy.sequence, and the publisher's headers as far as Amazon's\n"
       "rules allow. A body that is empty or not text is base64-encoded, with\n"
-      "canopy.encoding=base64.\n");
+      "canopy.encoding=base64. From a durable group, it also has canopy.position.\n");
 }
 
 const Registration bridge_entry(Section::gateway, 30, "bridge", declare_bridge,

@@ -62,14 +62,14 @@ void declare_members(Command& command) {
   add_token(command, given);
   command.flag("--watch", given.watch, "Poll every second and print each change");
   command.footer(
-      "A member is a daemon with at least one subscriber. The count is marked \"about\" for a\n"
-      "few seconds after the tree changes shape, and for a minute after a peer is lost.\n"
+      "A member is a daemon with a subscriber that gets the name, as `canopy subscribers` lists\n"
+      "them. The count is marked \"about\" while the tree changes, or if a peer has been lost.\n"
       "If joining is restricted, you need the right to join, or to be listed as a publisher\n"
       "or manager. Use `canopy join --presence` to follow arrivals and departures.");
 }
 
 const Registration members_entry(Section::groups, 60, "members", declare_members,
-                                 "Count the members of a group");
+                                 "Count the daemons that have subscribers of a name");
 
 }  // namespace
 }  // namespace canopy::tools

@@ -13,11 +13,12 @@ namespace canopy::tools {
 
 class ConsumerPosition {
  public:
-  ConsumerPosition(Client& client, const SubscriberOutput& output, detail::CommitQuery consumer)
+  ConsumerPosition(Client& client, const SubscriberOutput& output, detail::CommitQuery consumer,
+                   client::TokenSource token)
       : client_(client),
         output_(output),
         commits_(std::make_shared<client::ConsumerCommits>(client.io(), client.library(),
-                                                           std::move(consumer))),
+                                                           std::move(consumer), std::move(token))),
         timer_(client.io()) {}
 
   // Everything up to this position has been appended to the output.

@@ -94,7 +94,8 @@ class Joining {
                               [this, &member](error_code error) { on_joined(member, error); });
     if (command_.consumer.empty()) return;
     member.consumer.emplace(client_, join_.lines,
-                            detail::CommitQuery{group, command_.consumer, {}, command_.token});
+                            detail::CommitQuery{group, command_.consumer, {}, command_.token},
+                            token_source(command_.token_file));
   }
 
   JoinOptions options() const {
@@ -115,6 +116,7 @@ class Joining {
             .jobs = member.report,
             .recall_delay_max = command_.exec ? recall_delay_max : Duration(),
             .is_aborting = stop_requested,
+            .token = token_source(command_.token_file),
             .takes_loss = std::bind_front(&Joining::takes_loss, this, std::ref(member)),
             .rejoined = std::bind_front(&Joining::on_rejoined, this, std::ref(member)),
             .retrying = std::bind_front(&Joining::on_retrying, this, std::ref(member)),
@@ -130,7 +132,7 @@ class Joining {
     if (command_.count == 0) return limits;
     std::uint64_t have = state_.received() + (delivery_.is_running_command() ? 1 : 0);
     for (const Membership& member : join_.members)
-      if (state_.has_joined(member.index)) have += member.subscriber->queue().queued_events();
+      if (state_.has_joined(member.index)) have += member.subscriber->queue().backlog().unread;
     if (have >= command_.count) return std::nullopt;
     limits.set_messages_max(command_.count - have);
     return limits;
@@ -306,6 +308,8 @@ void declare_join(Command& command) {
       "\"joined\" on standard error means that the subscription is active. Missed messages are\n"
       "reported as a gap in an ordered group, and as a count in a best-effort group. With\n"
       "--json these are events; a gap whose \"last\" is null has no known end.\n\n"
+      "The events daemon_unreachable, no_majority and log_unreachable say that messages may be\n"
+      "late, and caught_up says that this is over.\n\n"
       "--presence prints lines such as \"3 members (+1: b)\", at most once a second.\n\n"
       "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
       "message yet\" (the event no_last) and waits for the first message.\n\n"

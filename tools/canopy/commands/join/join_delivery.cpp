@@ -6,6 +6,7 @@
 
 #include "canopy/output/output.hpp"
 #include "canopy/process/shell_check.hpp"
+#include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::tools {
@@ -169,6 +170,7 @@ void JoinDelivery::attend() {
 
 void JoinDelivery::print_run(Membership& member, Message& run, std::uint32_t count) {
   const bool is_mixed = run.group.name.empty();
+  if (is_mixed && node::is_value_run(run)) return print_values(member, run, count);
   if (member.named && !is_mixed) join_.printer.set_matched_name(member, run.group.name);
   for (wire::BatchReader reader(run.payload.view(), count);
        !reader.done() && !state_.has_enough();) {
@@ -183,6 +185,15 @@ void JoinDelivery::print_run(Membership& member, Message& run, std::uint32_t cou
     ++run.id.sequence;
     ++run.position;
   }
+  join_.lines.commit(wire::flow_bytes(run.payload.size(), count));
+}
+
+void JoinDelivery::print_values(Membership& member, const Message& run, std::uint32_t count) {
+  node::split_mixed_run(run, count, [&](const Message& value, std::uint32_t /*count*/) {
+    if (state_.has_enough()) return;
+    if (member.named) join_.printer.set_matched_name(member, value.group.name);
+    print(member, value, value.payload.view());
+  });
   join_.lines.commit(wire::flow_bytes(run.payload.size(), count));
 }
 

@@ -38,6 +38,7 @@ class JoinDelivery {
   void on_notice(Membership& member, const Event& event);
   void on_end(Membership& member, error_code reason);
   void print_run(Membership& member, Message& run, std::uint32_t count);
+  void print_values(Membership& member, const Message& run, std::uint32_t count);
   void print_single(Membership& member, Message& message);
   void finish_jobs_when_read();
   void print(Membership& member, const Message& message, std::string_view payload);

@@ -22,10 +22,12 @@ const char* sync_text(SyncState state) {
     case SyncState::caught_up: return "caught up";
     case SyncState::reset: return "reading all names again; those that do not follow are gone";
     case SyncState::behind: return "changes have expired, so only the last of each name follows";
-    case SyncState::daemon_unreachable: return "the daemon is out of reach, so values may be stale";
+    case SyncState::daemon_unreachable: return "the daemon is out of reach";
+    case SyncState::no_majority:
+      return "the daemon cannot reach most of its cluster, so messages may be late or lost";
     case SyncState::log_unreachable: break;
   }
-  return "the log is out of reach, so values may be stale";
+  return "the log is out of reach, so new messages may be late";
 }
 
 }  // namespace

@@ -122,6 +122,7 @@ class Publishing final : private client::MessageSeries::Events {
     if (!command_.allow_empty) terms.subscriber_wait = client_.window();
     terms.is_feed = !context_.timeout && command_.require == 0;
     terms.may_repeat = !command_.options.id.empty();
+    terms.token = token_source(command_.token_file);
     Events& events = *this;
     series_ = std::make_shared<client::MessageSeries>(client_.library(), std::move(terms), events);
     client_.survive_outages([this] {

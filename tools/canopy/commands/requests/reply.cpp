@@ -60,7 +60,8 @@ class Replying {
                                     .requests = command_.parallel,
                                     .token = command_.token,
                                     .name = fmt::format("canopy reply, pid {}", ::getpid())},
-                        client::SubscriberTerms{.rejoined = [this](GroupMode) { print_joined(); }},
+                        client::SubscriberTerms{.token = token_source(command_.token_file),
+                                                .rejoined = [this](GroupMode) { print_joined(); }},
                         [this](error_code error) { on_joined(error); });
     const bool in_time = serve(context_.timeout ? context_.deadline() : Client::Deadline());
     running_.clear();
