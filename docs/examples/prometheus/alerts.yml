@@ -95,6 +95,12 @@ groups:
           or increase(canopy_flow_peers_lagging_total[5m]) > 0
         labels: {severity: warning}
         annotations: {summary: "A consumer of {{ $labels.instance }} is lagging. The log names it."}
+      - alert: CanopySubscriberBehind
+        expr: canopy_subscribers_far_behind > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Subscribers at {{ $labels.instance }} are far behind. `canopy top` names them."
       - alert: CanopyConsumerBehind
         expr: max by (group, consumer) (canopy_consumer_lag_messages) > 10000
         for: 15m
