@@ -73,8 +73,7 @@ bool keep_most_unread(std::vector<Row>& rows, std::size_t count_max) {
 
 struct SubscriberSurvey::Run {
   struct Log {
-    Row rights = {};  // with which it captures the name
-    Id owner = {};
+    std::string token_key = {};  // Only this gives the log access to a restricted name.
     bool is_restricted = false;
     std::optional<durable::Answer> description = {};  // It may have an error.
     std::string gateway = {};
@@ -134,7 +133,7 @@ struct SubscriberSurvey::Run {
     row.set_name(log_name);
     row.set_subscription(log_name);
     row.set_host(log.gateway);
-    if (!access || admits(*access, log.rights, log.owner)) return;
+    if (!access || channel::lets_token_join(*access, log.token_key)) return;
     for (Row& reader : list.rows)
       if (reader.subscription() == log_name) reader.set_refused(true);
   }
@@ -227,14 +226,9 @@ void SubscriberSurvey::start(const wire::GroupName& name, const std::string& tok
   const auto run = std::make_shared<Run>(name, token_key(token), std::move(done));
   const scribe::NameHistory record = node_.scribe().history_of(name);
   if (record.exists() && record.mode == wire::GroupMode::durable) run->logs[name.name] = {};
-  for (const interest::Targets* targets : matches_of(name)) {
-    for (const interest::Entry* entry : targets->logs()) {
-      Run::Log& log = run->logs[entry->log()];
-      log.rights.set_check(entry->token_only ? Row::TOKEN : Row::PEER_OR_TOKEN);
-      log.rights.set_token_key(entry->token_key());
-      log.owner = node_.peers.id(entry->owner);
-    }
-  }
+  for (const interest::Targets* targets : matches_of(name))
+    for (const interest::Entry* entry : targets->logs())
+      run->logs[entry->log()].token_key = entry->token_key();
   // ask_peers() runs the completions that are due, so it comes last.
   for (const auto& [log_name, log] : run->logs) ask_log(run, log_name);
   if (is_restricted(name)) check_rights(run);

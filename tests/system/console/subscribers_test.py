@@ -107,6 +107,15 @@ class Subscribers(SubscribersCase):
         self.assertEqual(len(self.c.ok(route, token="inspect", headers={
             "Canopy-Group-Token": token})["subscribers"]), 5)
 
+    def test_only_its_token_admits_a_log_to_a_restricted_name(self):
+        _, entry = self.group_token("logged")
+        for name, words in ("y", ()), ("z", ("--token-file", entry.removeprefix("token:"))):
+            self.a.cli("create", f"{name}.secret", "--allow-join", f"{entry},peer:a,peer:b,peer:c")
+            self.a.cli("create", f"{name}-log", "--mode", "durable", "--subjects", f"{name}.>",
+                       *words)
+        self.assertIn("refused", self.rows("y.secret")["y-log"])
+        self.assertNotIn("refused", self.rows("z.secret")["z-log"])
+
     def test_the_readers_of_a_log_need_the_right_to_that_log(self):
         token, entry = self.group_token("audit")
         self.a.cli("create", "audit", "--mode", "durable", "--subjects", "r.>", "--allow-join",
