@@ -25,7 +25,7 @@ class TokenRenewal {
 
   // Returns the source's token once after each change. There must be a source.
   std::optional<std::string> take_replacement() {
-    const std::optional<std::string> present = source_();
+    std::optional<std::string> present = source_();
     if (!present || present == last_read_) return std::nullopt;
     last_read_ = present;
     return present;
