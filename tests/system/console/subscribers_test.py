@@ -58,7 +58,7 @@ class Subscribers(SubscribersCase):
         self.a.cli("join", "k-log", "--consumer", "other", "--until-end", "--filter", "k.b")
         nats = RawNats(self.a.nats_url())
         self.addCleanup(nats.close)
-        nats.connect(name="legacy")
+        nats.connect(name="sensor")
         nats.flush("SUB *.a 1")
         self.publish_lines("k.a", 3)
         until(lambda: self.rows("k.a")["billing-1"]["unread"] == 0)
@@ -75,7 +75,7 @@ class Subscribers(SubscribersCase):
                                         "subscription": "k-log", "unread": 3, "connected": False})
         self.assertEqual(set(self.rows("k-log")),
                          {"reader", "filtered", "billing-1", "away", "other", "bridge to k-all"})
-        self.assertEqual(rows["legacy"]["subscription"], "*.a")
+        self.assertEqual(rows["sensor"]["subscription"], "*.a")
         self.assertRegex(self.c.cli("subscribers", "k.a"), r"worker +b +queue group w +k\.\* +0")
         self.assertEqual(self.b.cli("members", "k.a"), "3 members\n")
         self.assertEqual(self.b.cli("subscribers", "unused"), "no subscribers\n")

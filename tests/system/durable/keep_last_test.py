@@ -64,7 +64,7 @@ class Embedded(Tables, ClusterCase):
         self.assertTrue(self.store.query("history", "g")["keep_last"])
         self.assertEqual(self.read(), {"f.a": "old"})
 
-    def test_a_reader_that_is_older_than_the_group_ends(self):
+    def test_a_reader_that_joined_before_the_create_ends(self):
         reader = Follower(self, self.plain, "reader", "g", "--last")
         self.create("--keep-last")
         self.plain.cli("publish", "f.a", "1")
