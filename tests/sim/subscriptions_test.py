@@ -58,6 +58,13 @@ class Subscriptions(unittest.TestCase):
         row, = self.measure("agents", "--kill", "6", sizes=(60,))
         self.assertLessEqual(row["messages_per_peer"], 2500)
 
+    def test_overloaded_peers_send_hardly_more_bytes(self):
+        usual, overloaded = (self.measure("agents", "--message-cost", cost, sizes=SIZES[1:])[0]
+                             for cost in ("0", "2500" if FULL else "6000"))
+        self.assertGreater(overloaded["ready_seconds"], 5 * usual["ready_seconds"])
+        self.assertLessEqual(overloaded["bytes_added_per_peer"],
+                             1.3 * usual["bytes_added_per_peer"])
+
     def test_wrong_usage_is_explained(self):
         for options, text in [(["--peers", "1"], "--peers"), (["--peers", "50,"], "--peers"),
                               (["--workload", "all"], "--workload"),

@@ -378,6 +378,8 @@ void add_subscriptions_command(cli::Command program, int& status) {
               "With churn: seconds that each pattern lives");
   add_setting(parser, "--kill", options.killed, {0, 10'000},
               "Peers that crash just before the workload");
+  add_setting(parser, "--message-cost", options.message_microseconds, {0, 100'000},
+              "Microseconds of processor time for sending or receiving a message");
   add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
   parser.flag("--json", command->json, "Print one JSON object for each size instead of text");
   parser.footer(

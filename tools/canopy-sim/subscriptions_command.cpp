@@ -40,6 +40,7 @@ void print_json(const SubscriptionsCommand& command, std::uint32_t peers,
       .add("messages_busiest", result.messages_busiest)
       .add("messages_added", result.messages_added, 0)
       .add("bytes_per_peer", result.bytes_per_peer, 0)
+      .add("bytes_added_per_peer", result.bytes_added_per_peer, 0)
       .add("links_per_peer", result.links_per_peer, 1)
       .add("links_busiest", result.links_busiest)
       .add("rounds", result.rounds)
@@ -56,16 +57,17 @@ void print_json(const SubscriptionsCommand& command, std::uint32_t peers,
 void print_text(std::uint32_t peers, const sim::SubscriptionsResult& result) {
   fmt::print(
       "{} peers, {} subscriptions: ready after {:.2f} s, and the slowest took {:.2f} s\n"
-      "  in {:.1f} s, each peer sent {:.0f} messages and {:.0f} kB; the busiest sent {} messages\n"
+      "  in {:.1f} s, each peer sent {:.0f} messages and {:.0f} kB, or {:.0f} kB more than when "
+      "idle; the busiest sent {} messages\n"
       "  the ring sent {:.0f} messages more than when idle, in {} rounds, of which {} missed a "
       "peer\n"
       "  each peer used {:.0f} links (at most {}), and holds {} table entries and {} KiB\n"
       "  idle afterwards, each peer sends {:.1f} messages and {:.0f} bytes a second\n",
       peers, result.subscriptions, result.ready_seconds, result.slowest_seconds, result.seconds,
-      result.messages_per_peer, result.bytes_per_peer / 1000, result.messages_busiest,
-      result.messages_added, result.rounds, result.rounds_incomplete, result.links_per_peer,
-      result.links_busiest, result.entries_per_peer, result.memory_bytes / peers / 1024,
-      result.idle_messages, result.idle_bytes);
+      result.messages_per_peer, result.bytes_per_peer / 1000, result.bytes_added_per_peer / 1000,
+      result.messages_busiest, result.messages_added, result.rounds, result.rounds_incomplete,
+      result.links_per_peer, result.links_busiest, result.entries_per_peer,
+      result.memory_bytes / peers / 1024, result.idle_messages, result.idle_bytes);
 }
 
 }  // namespace

@@ -189,6 +189,7 @@ void Simulation::send(VirtualNode& from, PeerRef to, wire::Message&& message) {
   trace_.add(now_, peers_.id(from.self_), peers_.id(to), type, bytes);
   for (Observer* observer : observers_) observer->sent(from.index_, target, message);
   tell_said(from, target, message);
+  charge(from);
 
   if (config_.encode) {
     auto decoded = through_codec(message, peers_);
@@ -283,6 +284,7 @@ void Simulation::arrive(std::uint32_t slot) {
 
 void Simulation::receive(VirtualNode& node, Flight&& flight) {
   if (node.state_ != NodeState::running) return;  // departed meanwhile
+  charge(node);
   node.peer_->receive(flight.from, std::move(flight.message));
   after(node);
 }
@@ -339,8 +341,29 @@ bool Simulation::step(MonoTime limit) {
   now_ = event->at;
   ++events_;
   if (ids_.size() >= prefetch_nodes_min) prefetch_ahead();
-  handle(*event);
+  VirtualNode& node = nodes_[event->subject];
+  const bool needs_processor = event->kind == message_arrives || event->kind == node_wakes;
+  if (needs_processor && (node.busy_until_ > now_ || !node.ready_.empty())) {
+    await_processor(node, *event);
+  } else {
+    handle(*event);
+  }
   return true;
+}
+
+void Simulation::charge(VirtualNode& node) {
+  node.busy_until_ = std::max(node.busy_until_, now_) + message_cost_;
+}
+
+// A node with waiting events has exactly one event `processor_frees` scheduled.
+void Simulation::await_processor(VirtualNode& node, const Event& event) {
+  if (node.ready_.empty()) wheel_.schedule({node.busy_until_, node.index_, 0, processor_frees});
+  node.ready_.push(event);
+}
+
+void Simulation::use_processor(VirtualNode& node) {
+  while (!node.ready_.empty() && node.busy_until_ <= now_) handle(node.ready_.pop());
+  if (!node.ready_.empty()) wheel_.schedule({node.busy_until_, node.index_, 0, processor_frees});
 }
 
 // In a large simulation every event finds its node evicted from the cache. Each stage loads the
@@ -379,6 +402,7 @@ void Simulation::handle(const Event& event) {
     case message_arrives: return arrive(event.detail);
     case node_wakes: return wake(node, event.detail);
     case uplink_sends: return use_uplink(node);
+    case processor_frees: return use_processor(node);
     case refusal_arrives: {
       const Flight flight = flights_.take(event.detail);
       if (node.state_ != NodeState::running || node.self_ != flight.from) return;

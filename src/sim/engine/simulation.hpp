@@ -83,6 +83,9 @@ class Simulation {
   void resume(NodeIndex node);
   void set_clock_drift(NodeIndex node, std::int32_t ppm);
   void jump_clock_ahead(NodeIndex node, Duration by);
+  // From now on, sending or receiving a message occupies a node for this long. Its messages and
+  // timers wait meanwhile, in their order.
+  void set_message_cost(Duration cost) { message_cost_ = cost; }
 
   std::size_t size() const { return nodes_.size(); }
   NodeState state(NodeIndex node) const { return nodes_[node].state_; }
@@ -125,7 +128,13 @@ class Simulation {
  private:
   friend class VirtualNode;
 
-  enum Kind : std::uint32_t { message_arrives, node_wakes, refusal_arrives, uplink_sends };
+  enum Kind : std::uint32_t {
+    message_arrives,
+    node_wakes,
+    refusal_arrives,
+    uplink_sends,
+    processor_frees,
+  };
 
   void start_process(VirtualNode& node);
   void stop_process(VirtualNode& node);
@@ -138,6 +147,9 @@ class Simulation {
   void schedule_wake(VirtualNode& node);
   void prefetch_ahead();
   void handle(const Event& event);
+  void charge(VirtualNode& node);
+  void await_processor(VirtualNode& node, const Event& event);
+  void use_processor(VirtualNode& node);
   void arrive(std::uint32_t slot);
   void refuse(const Flight& flight);
   void wake(VirtualNode& node, std::uint32_t generation);
@@ -159,6 +171,7 @@ class Simulation {
   TimingWheel wheel_;
   FlightPool flights_;
   MonoTime now_{};
+  Duration message_cost_{};
   std::deque<VirtualNode> nodes_;
   std::vector<Id> ids_;                  // by node
   std::vector<NodeIndex> node_of_peer_;  // by PeerRef

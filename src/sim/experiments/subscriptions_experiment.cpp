@@ -59,6 +59,12 @@ class TrafficMeter final : public Observer {
   std::uint64_t bytes_ = 0;
 };
 
+// What a peer sends in a second.
+struct Upkeep {
+  double messages = 0;
+  double bytes = 0;
+};
+
 class SubscriptionsRun {
  public:
   SubscriptionsRun(const SubscriptionsOptions& options, const Progress& progress)
@@ -72,7 +78,9 @@ class SubscriptionsRun {
     measure_workload(prepare());
     check_delivery();
     pass(options_.killed == 0 ? 15s : 75s, "settling");
-    std::tie(result_.idle_messages, result_.idle_bytes) = measure_idle();
+    const Upkeep upkeep = measure_idle();
+    result_.idle_messages = upkeep.messages;
+    result_.idle_bytes = upkeep.bytes;
     result_.entries_per_peer = cluster_.interest_counter(any_peer(), "pattern.table_filters");
     result_.memory_bytes = options_.heap_bytes() - heap_before;
     return result_;
@@ -87,14 +95,13 @@ class SubscriptionsRun {
   }
 
  private:
-  // Returns the messages that an idle peer sends in a second.
-  double prepare() {
+  Upkeep prepare() {
     form_ring();
     if (options_.workload == Workload::matched) cluster_.subscribe(any_peer(), "orders.eu");
     pass(30s, "settling");
-    const double idle_messages = measure_idle().first;
+    const Upkeep upkeep = measure_idle();
     for (std::uint32_t left = options_.killed; left > 0; --left) cluster_.kill(any_peer());
-    return idle_messages;
+    return upkeep;
   }
 
   static SimulationConfig config_of(const SubscriptionsOptions& options) {
@@ -128,7 +135,7 @@ class SubscriptionsRun {
     }
   }
 
-  std::pair<double, double> measure_idle() {
+  Upkeep measure_idle() {
     const TrafficMeter meter(cluster_.simulation());
     pass(idle_span, "idling");
     return {meter.messages() / meter.seconds(), meter.bytes() / meter.seconds()};
@@ -194,7 +201,9 @@ class SubscriptionsRun {
     return sum;
   }
 
-  void measure_workload(double idle_messages) {
+  void measure_workload(const Upkeep& upkeep) {
+    cluster_.simulation().set_message_cost(
+        std::chrono::microseconds(options_.message_microseconds));
     const TrafficMeter meter(cluster_.simulation());
     const MonoTime began = cluster_.now();
     const auto before = count_rounds();
@@ -225,12 +234,15 @@ class SubscriptionsRun {
     result_.seconds = meter.seconds();
     result_.messages_per_peer = meter.messages();
     result_.messages_busiest = meter.most_messages();
-    result_.messages_added = (meter.messages() - idle_messages * meter.seconds()) * cluster_.size();
+    result_.messages_added =
+        (meter.messages() - upkeep.messages * meter.seconds()) * cluster_.size();
     result_.bytes_per_peer = meter.bytes();
+    result_.bytes_added_per_peer = meter.bytes() - upkeep.bytes * meter.seconds();
     result_.links_per_peer = meter.links();
     result_.links_busiest = meter.most_links();
     result_.rounds = count_rounds().first - before.first;
     result_.rounds_incomplete = count_rounds().second - before.second;
+    cluster_.simulation().set_message_cost({});
   }
 
   std::size_t count_received() const {

@@ -29,6 +29,8 @@ struct SubscriptionsOptions {
   double churn_seconds = 10;
   double lifetime_seconds = 1;  // of each of those patterns
   std::uint32_t killed = 0;     // peers that crash just before the workload
+  // The processor time for sending or receiving one message, during the workload.
+  std::uint32_t message_microseconds = 0;
   std::function<std::uint64_t()> heap_bytes = [] { return 0; };
 };
 
@@ -44,6 +46,7 @@ struct SubscriptionsResult {
   // In the whole ring, beyond what it sends when it is idle.
   double messages_added = 0;
   double bytes_per_peer = 0;
+  double bytes_added_per_peer = 0;  // beyond what it sends when it is idle
   // The peers that one has exchanged messages with.
   double links_per_peer = 0;
   std::uint64_t links_busiest = 0;
