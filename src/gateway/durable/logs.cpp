@@ -322,8 +322,11 @@ void Logs::apply(Lane& lane) {
     const bool awaits_table = batch.transaction->lacks_values() &&
                               (call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE);
     const bool refused = !has_room && (durable::is_append(call) || awaits_table);
+    const bool names_owner = call.kind() == Call::GET_DEFINITION;
     batch.answers.push_back(refused ? durable::failure(errc::no_storage, cause, partition_.owner)
                                     : batch.transaction->apply(std::move(call)));
+    if (names_owner && batch.answers.back().error() == 0)
+      batch.answers.back().set_detail(partition_.owner);
   }
   std::vector<queue::RecordChange> changes = batch.transaction->take_changes();
   lane.in_doubt = true;

@@ -20,9 +20,11 @@ inline bool is_read(const Call& call) {
 }
 
 // A transfer has its own lane on the link, so that its window delays neither other calls nor the
-// group's multicasts.
+// group's multicasts. Nor do the pages of a read delay the answers to appends.
 inline Id link_lane_of(const Call& call) {
-  return is_append(call) || is_read(call) ? Id{} - group_of(call) : Id{};
+  if (!is_append(call) && !is_read(call)) return {};
+  const Id group = group_of(call);
+  return is_append(call) ? Id{} - group : group + group;
 }
 
 // For `detail`, see explained() in base/error_cause.hpp.

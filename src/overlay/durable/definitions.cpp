@@ -36,6 +36,11 @@ void Definitions::await(const Id& group, Known known) {
   waiting.push_back(std::move(known));
 }
 
+std::string Definitions::other_owner(const Id& group) const {
+  const std::string& owner = entries_.at(group).owner;
+  return owner == host_.env.peers()[host_.self].name ? std::string() : owner;
+}
+
 void Definitions::fetch(const Id& group) {
   Entry& entry = entries_.at(group);
   entry.this_fetch.swap(entry.next_fetch);
@@ -43,6 +48,7 @@ void Definitions::fetch(const Id& group) {
     if (answer.error() != 0) return finish(group, error_of(answer));
     const auto stored = wire::decode_state(answer.definition());
     if (!stored || stored->group != group) return finish(group, errc::unavailable);
+    entries_.at(group).owner = answer.detail();
     ask_root(*stored);
   });
 }

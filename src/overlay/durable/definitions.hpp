@@ -35,11 +35,14 @@ class Definitions {
   void refresh(const Id& group, Known known);
   // Like refresh(), but shares a fetch that is under way. Callers complete in their order.
   void await(const Id& group, Known known);
+  // Within a completion: the name of the gateway that stores the log, or "" if this one does.
+  std::string other_owner(const Id& group) const;
 
  private:
   struct Entry {
     wire::GroupState state;
     MonoTime expires{};
+    std::string owner;              // The name of the gateway that stores the log.
     std::vector<Known> this_fetch;  // It is empty exactly while no fetch is under way.
     std::vector<Known> next_fetch;  // These callers came after the current fetch began.
   };

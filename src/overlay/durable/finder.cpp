@@ -7,6 +7,12 @@ namespace canopy::durable {
 namespace {
 constexpr Duration listing_timeout = std::chrono::seconds(1);
 constexpr Duration probe_timeout = std::chrono::seconds(2);
+
+void set_home(Location& location, const PeerDescriptor& gateway, std::uint64_t store) {
+  location.home = gateway;
+  location.preferred_store = store;
+  location.stores.insert_or_assign(store, gateway);
+}
 }  // namespace
 
 void Finder::find(const wire::GroupName& group, Found found) {
@@ -54,10 +60,10 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
   transport_.call(gateway, search->probe, probe_timeout, [this, search, gateway](Answer&& answer) {
     Location& location = search->location;
     const errc error = error_of(answer);
-    if (error == errc{}) {
-      location.home = gateway;
-      location.preferred_store = answer.store();
-      location.stores.insert_or_assign(answer.store(), gateway);
+    if (error == errc{} && !answer.detail().empty()) {
+      if (!search->forwarder) search->forwarder.emplace(gateway, answer.store());
+    } else if (error == errc{}) {
+      set_home(location, gateway, answer.store());
     } else if (error != errc::no_such_group) {
       if (error != errc::no_storage) location.uncertain = true;
     } else {
@@ -77,6 +83,8 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
 void Finder::answered(Search& search) {
   --search.unanswered;
   if (search.waiting.empty() || (search.unanswered != 0 && !search.location.home)) return;
+  if (!search.location.home && search.forwarder)
+    set_home(search.location, search.forwarder->first, search.forwarder->second);
   searches_.erase(group_of(search.probe));
   for (const Found& found : std::exchange(search.waiting, {})) found(search.location);
 }

@@ -1,4 +1,8 @@
-// Finds a gateway that serves a group's log, by asking all of them. The first to confirm wins.
+// Finds a gateway that serves a group's log, by asking all of them.
+//
+// Gateways that share their stores all confirm the log. The one that stores it is chosen, and
+// another only if that one does not answer. Through another, each message would cross a further
+// link, and a reader would misjudge what a read costs.
 //
 // A search probes this node and the gateways of the last listing at once. Meanwhile it lists the
 // members of gateways_group() again, and probes those that are new. Not thread-safe.
@@ -43,6 +47,8 @@ class Finder {
     std::set<std::pair<Id, std::uint64_t>> asked;  // The gateways' ids and incarnations.
     std::size_t unanswered = 0;                    // It counts the probes and the listing.
     Location location;
+    // The first gateway that would forward the calls, with its store.
+    std::optional<std::pair<PeerDescriptor, std::uint64_t>> forwarder;
   };
   using SearchPtr = std::shared_ptr<Search>;
 

@@ -152,8 +152,13 @@ void Server::note_forgotten_ids(const std::string& group, const Answer& answer) 
 void Server::check_afresh(const std::shared_ptr<Request>& request) {
   const Id group = group_of(request->call);
   const Call::Kind kind = request->call.kind();
-  definitions_.refresh(group, [this, request, kind](errc error, const wire::GroupState& state) {
-    if (error != errc{} || kind == Call::PROBE) return request->done(failure(error));
+  definitions_.refresh(group, [=, this](errc error, const wire::GroupState& state) {
+    if (error != errc{}) return request->done(failure(error));
+    if (kind == Call::PROBE) {
+      Answer confirmation;
+      confirmation.set_detail(definitions_.other_owner(group));
+      return request->done(std::move(confirmation));
+    }
     if (is_behind_caller(state, request->call)) return request->done(failure(errc::no_storage));
     if (!is_allowed(*request, state)) return request->done(failure(errc::denied));
     execute(*request, state);
