@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "overlay/wire/cumulative.hpp"
+
 namespace canopy::net {
 namespace {
 
@@ -35,6 +37,8 @@ void make_express(auto& turns, const Id& lane, std::size_t bytes) {
 void Outbox::push(wire::Message message) {
   const auto traffic = wire::traffic_class(message);
   const bool control = traffic == wire::TrafficClass::control;
+  if (control && !control_.items.empty() && wire::absorb(control_.items.back().message, message))
+    return;
   const ClassLimits& limits = control ? limits_.control : limits_.bulk;
   const std::size_t bytes = wire::size_estimate(message);
   if (bytes > limits.bytes_max || limits.messages_max == 0) {

@@ -24,6 +24,7 @@
 #include "overlay/scribe/tree/relocations.hpp"
 #include "overlay/scribe/tree/repair.hpp"
 #include "overlay/scribe/tree/tree.hpp"
+#include "overlay/wire/cumulative.hpp"
 
 namespace canopy::scribe {
 
@@ -216,12 +217,16 @@ struct Scribe::Parts final : Tree::Listener,
   void on(PeerRef, const wire::RootAddress& m) { publisher.on_root_address(m); }
   void on(PeerRef, const wire::AnycastReply& m) { anycasts.on(m); }
   void on(PeerRef from, const wire::AnycastInvitation& m) { anycasts.on(from, m); }
-  void on(PeerRef from, const wire::AnycastReceipt& m) { anycasts.on(from, m); }
+  void on(PeerRef from, const wire::AnycastReceipt& m) {
+    wire::for_each_absorbed(m, [&](const auto& receipt) { anycasts.on(from, receipt); });
+  }
   void on(PeerRef from, const wire::AnycastOffer& m) { taker.on(from, m); }
   void on(PeerRef from, const wire::AnycastWithdrawal& m) { taker.on(from, m); }
   void on(PeerRef from, const wire::Reply& m) { asker.on(from, m); }
   void on(PeerRef from, const wire::RequestCheck& m) { asker.on(from, m); }
-  void on(PeerRef from, const wire::ReplyAck& m) { replier.on(from, m); }
+  void on(PeerRef from, const wire::ReplyAck& m) {
+    wire::for_each_absorbed(m, [&](const auto& ack) { replier.on(from, ack); });
+  }
   void on(PeerRef from, const wire::RequestCancel& m) { replier.on(from, m); }
   void on(PeerRef from, const wire::RootStates& m) { roots.on_states(from, m); }
   void on(PeerRef from, const wire::RootStatesAck& m) { roots.on_states_ack(from, m); }

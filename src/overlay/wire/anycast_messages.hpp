@@ -73,6 +73,8 @@ struct AnycastReceipt {
   std::uint32_t room = 0;  // The member's room before it took these messages.
   // Counts the group's anycasts that the member has processed, from all origins. It wraps around.
   std::uint32_t processed = 0;
+  // It also answers this many further offers, with the next ids and serials (cumulative.hpp).
+  std::uint8_t following = 0;
 };
 
 // Answers a call: the line has nothing left for this member.

@@ -212,7 +212,7 @@ FIELDS_OF(AnycastOffer) {
 
 FIELDS_OF(AnycastReceipt) {
   PART(id);
-  SCALARS(line, serial, taken, refusal, room, processed);
+  SCALARS(line, serial, taken, refusal, room, processed, following);
 }
 
 FIELDS_OF(AnycastWithdrawal) { SCALARS(group, line, wants_reply); }
@@ -225,7 +225,7 @@ FIELDS_OF(Reply) {
 
 FIELDS_OF(ReplyAck) {
   PART(id);
-  SCALARS(number, state);
+  SCALARS(number, state, following);
 }
 
 FIELDS_OF(RequestCheck) { PART(id); }

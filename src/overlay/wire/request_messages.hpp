@@ -96,6 +96,8 @@ struct ReplyAck {
   MessageId id = {};
   std::uint32_t number = 0;
   AskerState state = AskerState::waits;
+  // It says the same of this many further requests, with the next ids (cumulative.hpp).
+  std::uint8_t following = 0;
 };
 
 // The sender has the request, and wants to know whether it is still waited for.

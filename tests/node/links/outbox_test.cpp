@@ -1,6 +1,7 @@
 #include "node/links/outbox.hpp"
 
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -47,6 +48,22 @@ TEST_F(OutboxTest, DropsTheOldestOfTheClassThatIsFull) {
   EXPECT_EQ(dropped.control, 3u);
   for (const std::uint64_t expected : {13, 14, 2, 3, 4})
     EXPECT_EQ(number_of(outbox.pop()), expected);
+}
+
+TEST_F(OutboxTest, MergesOnlyAcknowledgementsThatWaitNextToEachOther) {
+  const auto ack = [](std::uint64_t sequence) { return wire::ReplyAck{{.sequence = sequence}, 1}; };
+  outbox.push(ack(1));
+  outbox.push(bulk(7));
+  outbox.push(ack(2));
+  outbox.push(control(11));
+  outbox.push(ack(3));
+  std::vector<int> following;
+  while (const auto message = outbox.pop()) {
+    const auto* merged = get_if<wire::ReplyAck>(&*message);
+    following.push_back(merged ? merged->following : -1);
+  }
+  EXPECT_EQ(following, (std::vector{1, -1, 0, -1}));
+  EXPECT_EQ(outbox.bytes(), 0U);
 }
 
 TEST_F(OutboxTest, IsBoundedInBytes) {
