@@ -1,7 +1,7 @@
 #include "io/counter_registry.hpp"
 
-#include <map>
 #include <mutex>
+#include <unordered_map>
 
 #include "base/process.hpp"
 
@@ -10,7 +10,7 @@ namespace {
 
 struct CounterRegistry {
   std::mutex mutex;
-  std::map<std::string_view, CounterInfo> by_name;
+  std::unordered_map<std::string_view, CounterInfo> by_name;
 };
 
 }  // namespace

@@ -41,7 +41,7 @@ bool is_connection_problem(const PeerFacts& peer) {
 void HealthMonitor::start() {
   peers_.clear();
   examined_ = never;
-  if (timer_ == TimerQueue::none) schedule(spread(idle_pause));
+  if (timer_ == TimerQueue::none) schedule(spread(idle_pause), Cause::routine);
   tick();
   watch();
 }
@@ -107,11 +107,11 @@ void HealthMonitor::suspect() {
 }
 
 // A joining peer is examined only on demand, because its checks would compete with its search.
-void HealthMonitor::schedule(Duration pause) {
+void HealthMonitor::schedule(Duration pause, Cause cause) {
   parts_.timers.cancel(timer_);
-  timer_ = parts_.timers.after(pause, [this] {
+  timer_ = parts_.timers.after(pause, [this, cause] {
     timer_ = TimerQueue::none;
-    if (!running_ && (parts_.state == NodeState::active || !waiting_.empty())) examine();
+    if (!running_ && (parts_.state == NodeState::active || !waiting_.empty())) examine(cause);
   });
 }
 
@@ -124,7 +124,8 @@ bool HealthMonitor::prepare(Effort effort, Task ready) {
     ready();
     return true;
   }
-  std::vector<Task>& queue = running_ && effort == Effort::recent ? running_->waiting : waiting_;
+  const bool is_renewing = running_ && running_->cause == Cause::demand;
+  std::vector<Task>& queue = is_renewing && effort == Effort::recent ? running_->waiting : waiting_;
   if (queue.size() >= waiting_max) {
     if (effort == Effort::recent) ready();
     return effort == Effort::recent;
@@ -227,8 +228,8 @@ std::string HealthMonitor::full_neighbor() const {
   return {};
 }
 
-void HealthMonitor::examine() {
-  const auto run = running_ = std::make_shared<Examination>();
+void HealthMonitor::examine(Cause cause) {
+  const auto run = running_ = std::make_shared<Examination>(cause);
   run->waiting = std::exchange(waiting_, {});
   subjects_ = subjects(false);
   // In a large ring, routine checks from every peer would swamp the few seeds.
@@ -255,9 +256,11 @@ void HealthMonitor::examine() {
 // Peers whose turn has not come keep their earlier results.
 void HealthMonitor::check_peers(const ExaminationPtr& run, bool with_seeds) {
   // The neighbours of a failed peer are many in a large ring, and need not all check each other.
-  const bool only_problems = found_problem_ && run->waiting.empty() &&
-                             parts_.pastry.leaf_set().full() &&
-                             net::mono_now() < all_checked_ + idle_pause;
+  const bool follows_failure =
+      found_problem_ && run->waiting.empty() && parts_.pastry.leaf_set().full();
+  const Duration age = net::mono_now() - all_checked_;
+  const bool only_problems = (follows_failure && age < idle_pause) ||
+                             (run->cause == Cause::routine && age < spread(healthy_peer_pause));
   if (!only_problems) all_checked_ = net::mono_now();
   std::map<std::string, const PeerFacts*> kept;
   for (const PeerFacts& subject : subjects(with_seeds)) {
@@ -326,13 +329,17 @@ void HealthMonitor::step_done(const ExaminationPtr& run) {
   peers_ = std::move(run->peers);
   std::ranges::sort(peers_, {}, &PeerFacts::label);
   logs_ = std::move(run->logs);
-  examined_ = net::mono_now();
+  if (run->cause == Cause::demand) examined_ = net::mono_now();
   const GatewayFacts gateway = gateway_ ? gateway_->facts() : GatewayFacts();
   found_problem_ = std::ranges::any_of(peers_, is_connection_problem) || !logs_.empty() ||
                    !gateway.bridges.empty() || !gateway.subscriptions.empty() ||
                    !gateway.dead_letter_queues.empty();
   if (!found_problem_) rounds_with_problem_ = 0;
-  schedule(found_problem_ ? recent : spread(idle_pause));
+  if (found_problem_) {
+    schedule(recent);
+  } else {
+    schedule(spread(idle_pause), Cause::routine);
+  }
   for (const Task& ready : std::exchange(run->waiting, {})) ready();
   if (!waiting_.empty()) schedule(Duration::zero());
 }

@@ -2,6 +2,9 @@
 // from examinations, which connect to peers and call the storage: one runs every minute, every 10 s
 // while the last one found a problem, and on demand. It also logs the rises of watched counters.
 //
+// The check of a peer opens a connection in each direction, and these handshakes would be most of
+// an idle daemon's traffic. A routine examination therefore rarely repeats a successful check.
+//
 // Runs on the overlay's thread. What it is given by reference must outlive it.
 #pragma once
 
@@ -70,9 +73,15 @@ class HealthMonitor {
   static constexpr std::size_t peers_max = 32;  // in one examination
   static constexpr Duration recent = std::chrono::seconds(10);
   static constexpr Duration idle_pause = std::chrono::minutes(1);
+  static constexpr Duration healthy_peer_pause = std::chrono::minutes(15);
   static constexpr Duration gateway_time_max = std::chrono::seconds(4);
 
+  enum class Cause : std::uint8_t {
+    routine,  // nobody has asked, and nothing hints at a problem
+    demand,
+  };
   struct Examination {
+    Cause cause = Cause::demand;
     std::vector<PeerFacts> peers;
     std::vector<LogFacts> logs;
     std::vector<Task> waiting;
@@ -83,13 +92,13 @@ class HealthMonitor {
   std::vector<PeerFacts> subjects(bool with_seeds) const;
   bool is_current(const PeerFacts& subject) const;
   bool is_outdated() const;
-  void examine();
+  void examine(Cause cause = Cause::demand);
   void check_peers(const ExaminationPtr& run, bool with_seeds);
   void check_peer(const ExaminationPtr& run, const PeerFacts& subject);
   void look_for(const PeerDescriptor& failed);
   void check_gateway(const ExaminationPtr& run);
   void step_done(const ExaminationPtr& run);
-  void schedule(Duration pause);
+  void schedule(Duration pause, Cause cause = Cause::demand);
   void tick();
   void watch();
   void log_rises(MonoTime now);
@@ -106,8 +115,8 @@ class HealthMonitor {
   std::vector<PeerFacts> peers_;
   std::vector<LogFacts> logs_;
   std::vector<PeerFacts> subjects_;  // the neighbours and failed peers that it knew of
-  MonoTime examined_ = never;
-  MonoTime all_checked_ = {};  // also the peers without a problem
+  MonoTime examined_ = never;        // by other than a routine examination
+  MonoTime all_checked_ = {};        // also the peers without a problem
   unsigned rounds_with_problem_ = 0;
   bool found_problem_ = false;
   std::map<std::string, std::string> seed_names_;  // by address, as they last answered

@@ -17,6 +17,10 @@ namespace {
 
 constexpr Duration congestion_allowance = std::chrono::seconds(3);
 constexpr Duration congested_silence_max = std::chrono::seconds(20);
+// A link is quiet once it has written less than this between looks at its path for `quiet_after`.
+constexpr std::uint64_t quiet_bytes_max = 1024;
+constexpr Duration quiet_after = std::chrono::seconds(2);
+constexpr Duration quiet_path_interval = std::chrono::seconds(10);
 
 // A queue that overflows drops packets, and the peer's TCP then waits ever longer before it sends
 // its data again. Acknowledgements have no such backoff, so on a congested path they count too. A
@@ -44,7 +48,8 @@ Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket,
       options_(options),
       host_(&host),
       remote_(std::move(remote)),
-      leaves_machine_(!is_within_machine(descriptor())) {
+      leaves_machine_(!is_within_machine(descriptor())),
+      busy_at_(mono_now()) {
   apply_budget();
 }
 
@@ -101,7 +106,10 @@ OutageDetector::State Link::check_for_outage() {
     if (delivered_ == bytes_written() || read_at() > mono_now() - std::chrono::milliseconds(500))
       return outage_.state();
     const std::uint64_t written = bytes_written();
-    if (undelivered_bytes(descriptor()) == 0) delivered_ = written;
+    if (undelivered_bytes(descriptor()) == 0) {
+      delivered_ = written;
+      return outage_.state();
+    }
   }
   return outage_.update(path_state(descriptor()).value_or(PathState{}));
 }
@@ -221,9 +229,19 @@ void Link::apply_budget() {
   set_unsent_limit(descriptor(), std::min(2 * budget(), SendBudget::bytes_max / 2));
 }
 
+// Looking at the path takes four system calls, which would cost more than a heartbeat's own.
+bool Link::is_path_due(MonoTime now) const {
+  const bool is_quiet = followed_at_ > busy_at_ + quiet_after &&
+                        bytes_written() < written_when_followed_ + quiet_bytes_max;
+  return is_quiet ? now >= followed_at_ + quiet_path_interval : flight_.is_due(now);
+}
+
 void Link::follow_path(MonoTime now) {
   const PathState path = path_state(descriptor()).value_or(PathState{});
   const bool backlogged = unsent_bytes(descriptor()) != 0 || write_blocked_since() != never;
+  if (backlogged || bytes_written() >= written_when_followed_ + quiet_bytes_max) busy_at_ = now;
+  written_when_followed_ = bytes_written();
+  followed_at_ = now;
   const bool beside_distant = host_ && host_->has_distant_traffic();
   length_.update({path.round_trip, path.shortest_round_trip, bytes_written(), path.retransmissions,
                   backlogged},
@@ -270,7 +288,7 @@ bool Link::socket_is_full() {
   review_load(now);
   if (!leaves_machine_) return false;
   if (budget_.update(bytes_written(), now)) apply_budget();
-  if (flight_.is_due(now)) follow_path(now);
+  if (is_path_due(now)) follow_path(now);
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
   written_when_checked_ = bytes_written();
   unsent_when_checked_ = unsent_bytes(descriptor());

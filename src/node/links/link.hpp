@@ -143,6 +143,8 @@ class Link final : public FrameStream {
   wire::LinkProgress progress();
   Duration round_trip() const noexcept { return length_.round_trip(); }
 
+  using FrameStream::read_at;
+
   LinkUse use;  // the host's
 
  private:
@@ -160,6 +162,7 @@ class Link final : public FrameStream {
   void on_fragment(const wire::Frame& frame);
   void review_load(MonoTime now);
   void apply_budget();
+  bool is_path_due(MonoTime now) const;
   void follow_path(MonoTime now);
   void apply_congestion_control();
   void send_own(wire::EncodedFrame frame);
@@ -184,6 +187,10 @@ class Link final : public FrameStream {
   OutageDetector outage_;
   CongestionChoice congestion_;
   std::string system_algorithm_;  // of congestion control; empty until another was asked for
+  // The latest call of follow_path(), and the latest that found the link in use.
+  std::uint64_t written_when_followed_ = 0;
+  MonoTime followed_at_{};
+  MonoTime busy_at_;
   std::uint64_t written_when_checked_ = 0;  // by socket_is_full()
   std::size_t unsent_when_checked_ = 0;
   std::uint64_t delivered_ = 0;

@@ -21,6 +21,11 @@ class RingTest(unittest.TestCase):
             for kind in ("broadcast", "request", "file"):
                 self.assertEqual(run[f"{check}{kind}_missed"], 0)
 
+    def test_idle_daemons_are_measured(self):
+        (run,) = bench("ring --rows idle --hosts 3 --settle 0.1 --idle 1.5")
+        self.assertGreater(run["cpu_ms_per_s"], 0)
+        self.assertGreater(run["sent_bytes_per_s"], 0)
+
     def test_the_last_of_many_patterns_gets_its_message(self):
         (run,) = bench("ring --rows wildcards --settle 0.1 --wildcards 4000")
         self.assertGreater(run["own_added_mib"], 0)

@@ -1,6 +1,7 @@
-"""The row `agents`: a NATS client on every host subscribes at the same moment."""
+"""The rows `agents` and `idle`: a NATS client on every host subscribes at the same moment."""
 
 import random
+import time
 from argparse import Namespace
 from contextlib import closing
 from statistics import fmean
@@ -60,3 +61,19 @@ def agents_row(run: Deployment, options: Namespace) -> Figures:
         for name, value in delivery.check("after_kill").items():
             figures[f"after_kill.{name}"] = value
         return figures | {"evictions": count_live_evictions(run, {})}
+
+
+def idle_row(run: Deployment, options: Namespace) -> Figures:
+    """The means of all daemons, once the links that only the subscribing needed have closed."""
+    def cpu_ns() -> float:
+        return fmean(daemon.cpu_ns() for daemon in run.daemons.values())
+
+    with closing(local_clients(run.daemons, TIMEOUT_S)) as agents:
+        agents.subscribe(agent_subjects, TIMEOUT_S)
+        agents.serve_for(2 * options.idle, "letting the subscriptions settle")
+        counters, cpu_before, began = ByteCounters(run.row), cpu_ns(), time.monotonic()
+        agents.serve_for(options.idle, "measuring the idle ring")
+        seconds = time.monotonic() - began
+        return {"cpu_ms_per_s": (cpu_ns() - cpu_before) / 1e6 / seconds,
+                "sent_bytes_per_s": fmean(counters.sent_by_hosts()) / seconds,
+                "failures": agents.problems(), "evictions": count_live_evictions(run, {})}
