@@ -155,24 +155,29 @@ void FrameStream::post_read_turn() {
   });
 }
 
+// The reads of one turn share their answers, and the waking of the application's threads.
 void FrameStream::read_turn() {
-  if (!deliver_parsed()) return;
+  const node::CompletionScope completions;
+  int frames_left = frames_per_turn;
+  if (!deliver_parsed(frames_left)) return;
   if (pump_) {
     pump_->take_input(*pumped_);
     count_input(pumped_->bytes);
-    deliver_parsed();
+    deliver_parsed(frames_left);
     return;
   }
   pumped_.reset();
-  const ReadResult read = read_socket(descriptor_, tls_.get(), parser_);
-  if (read.has_heard) read_at_ = mono_now();
-  if (read.end) return end_of_input(read.end);
-  count_input(read.bytes);
-  if (!deliver_parsed()) return;
-  if (read.has_more)
-    post_read_turn();
-  else
-    wait_readable();
+  const std::uint64_t end = bytes_read_ + read_bytes_per_turn;
+  ReadResult read;
+  do {
+    read = read_socket(descriptor_, tls_.get(), parser_);
+    if (read.has_heard) read_at_ = mono_now();
+    if (read.end) return end_of_input(read.end);
+    count_input(read.bytes);
+    if (!deliver_parsed(frames_left)) return;
+    if (!read.has_more) return wait_readable();
+  } while (read.bytes != 0 && bytes_read_ < end);
+  post_read_turn();
 }
 
 void FrameStream::count_input(std::size_t bytes) {
@@ -186,10 +191,9 @@ std::optional<wire::Frame> FrameStream::next_frame() {
 }
 
 // Whether reading may go on now; if not, whoever stopped it arranged the rest.
-bool FrameStream::deliver_parsed() {
-  const node::CompletionScope completions;
-  for (int frames = 0; !paused_; ++frames) {
-    if (frames == frames_per_turn) {
+bool FrameStream::deliver_parsed(int& frames_left) {
+  for (; !paused_; --frames_left) {
+    if (frames_left == 0) {
       post_read_turn();
       return false;
     }

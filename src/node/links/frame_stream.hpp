@@ -2,7 +2,7 @@
 // control socket have in common.
 //
 // Reading: waits until the socket is readable, reads into the parser's slab and
-// hands over at most one slab and frames_per_turn frames before other streams
+// hands over at most read_bytes_per_turn and frames_per_turn before other streams
 // get their turn. Writing: flush() asks gather() for frames and writes them in
 // one system call; while the socket takes no more, nothing is gathered, so what
 // waits stays in the owner's bounded queue. An idle stream owns no write
@@ -167,6 +167,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
     finished,  // the direction outwards is closed, or broken
   };
   static constexpr int frames_per_turn = 512;
+  static constexpr std::size_t read_bytes_per_turn = std::size_t{1} << 20;
 
   void handshake_turn();
   void start_frames();
@@ -174,7 +175,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void wait_readable();
   void read_turn();
   void post_read_turn();
-  bool deliver_parsed();
+  bool deliver_parsed(int& frames_left);
   std::optional<wire::Frame> next_frame();
   void count_input(std::size_t bytes);
   void end(StreamEnd end);

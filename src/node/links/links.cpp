@@ -24,6 +24,8 @@ constexpr Duration sweep_interval_max = std::chrono::seconds(2);  // notices an 
 constexpr Duration idle_before_eviction = std::chrono::seconds(1);
 // A busy peer's turns are long. If each took one connection, callers would time out and dial again.
 constexpr unsigned accepts_per_turn = 64;
+// Within one machine, each write wakes its reader, so a write takes a publisher's whole window.
+constexpr std::size_t local_write_bytes_max = std::size_t{1} << 20;
 
 // Larger bulk messages are sent in fragments.
 std::size_t whole_bytes_max(const Link& link) {
@@ -119,7 +121,8 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   // What is sent on a link that is about to give way could come too late.
   if (entry->greeting && own_dial_survives(self_.peer.id, entry->id)) return;
   Outbox& outbox = entry->outbox;
-  const auto has_room = [&] { return !batch.full() && batch.bytes() < link.budget(); };
+  const std::size_t bytes_max = link.leaves_machine() ? link.budget() : local_write_bytes_max;
+  const auto has_room = [&] { return !batch.full(bytes_max); };
   Fragmenter& large = link.use.large_frame;
   while (has_room()) {
     const auto message = next_message(link, outbox);
@@ -164,7 +167,7 @@ void Links::gather_message(Link& link, const wire::Message& message, WriteBatch&
 
 void Links::link_frame(Link& link, const wire::Frame& frame) {
   if (shutting_down_) return;
-  link.use.last_used = mono_now();
+  link.use.last_used = std::max(link.use.last_used, link.read_at());
   auto message = wire::decode(frame, peers_, link.use.receive_groups);
   if (!message) {
     ++pool_->counters.malformed;

@@ -25,8 +25,8 @@ void WriteBatch::add(const wire::EncodedFrame& frame) {
   bytes_ += frame.size();
 }
 
-bool WriteBatch::full() const noexcept {
-  return frames_ >= frames_max || parts_.size() + 1 >= pieces_max || bytes_ >= bytes_max;
+bool WriteBatch::full(std::size_t limit) const noexcept {
+  return frames_ >= frames_max || parts_.size() + 1 >= pieces_max || bytes_ >= limit;
 }
 
 const std::vector<boost::asio::const_buffer>& WriteBatch::pieces() {

@@ -29,7 +29,7 @@ class WriteBatch {
   void add(const wire::EncodedFrame& frame);
 
   // No more frames should be added. One frame always fits, whatever its size.
-  bool full() const noexcept;
+  bool full(std::size_t limit = bytes_max) const noexcept;
 
   bool empty() const noexcept { return frames_ == 0; }
   std::size_t frames() const noexcept { return frames_; }

@@ -28,7 +28,7 @@ constexpr std::size_t least_room = 512;
 // the same size. Almost nothing is then copied from one slab to the next.
 constexpr std::size_t large_frame_size = std::size_t{16} << 10;
 constexpr std::size_t lookahead_size = 1024;
-constexpr std::size_t large_frames_bytes_max = std::size_t{272} << 10;
+constexpr std::size_t large_frames_bytes_max = std::size_t{528} << 10;
 
 // The first bytes of other protocols read as a very large frame length.
 std::string describe_oversized(std::string_view start, std::size_t size, std::size_t size_max) {
