@@ -14,7 +14,7 @@ void run_on(NodeCore& core, const auto& call, const auto& operation) {
     if constexpr (requires { call(core.client(), operation); })
       return call(core.client(), operation);
   } else if constexpr (requires { call(core.peer(), operation); }) {
-    return call(core.peer(), operation);
+    return core.peer().at_one_time([&] { call(core.peer(), operation); });
   } else if (core.has_overlay()) {
     return call(core.overlay(), operation);
   }

@@ -221,7 +221,7 @@ void Dispatcher::keep_if_members_are_away(Copy& copy) {
   const auto is_away = [this](const interest::Entry* member) -> bool {
     return member->is_away() || channels_.destination_of(*member).is_gone();
   };
-  if (std::ranges::any_of(members_, is_away) && lacks_members(copy)) keep_for_absent_members(copy);
+  if (lacks_members(copy) && std::ranges::any_of(members_, is_away)) keep_for_absent_members(copy);
 }
 
 void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {

@@ -29,7 +29,9 @@ void Cursor::note(const CursorMark& mark) {
     return;
   }
   entries_.insert(known, {mark.stream, mark.index, latest_});
-  std::erase_if(entries_, [this](const Entry& entry) { return is_expired(entry); });
+  const auto expired =
+      std::ranges::remove_if(entries_, [this](const Entry& entry) { return is_expired(entry); });
+  entries_.erase(expired.begin(), expired.end());
   // A cursor that forgot a stream would repeat it, so it becomes unusable until this entry expires.
   if (entries_.size() > streams_max) entries_ = {{CursorMark::not_kept, 0, latest_}};
 }

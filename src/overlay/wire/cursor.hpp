@@ -9,7 +9,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
+
+#include <boost/container/small_vector.hpp>
 
 #include "base/time.hpp"
 
@@ -79,7 +80,7 @@ class Cursor {
   WallTime since_ = {};
   WallTime current_at_ = {};
   WallTime latest_ = {};
-  std::vector<Entry> entries_;  // They are sorted by stream.
+  boost::container::small_vector<Entry, 1> entries_;  // They are sorted by stream.
 };
 
 }  // namespace canopy::wire

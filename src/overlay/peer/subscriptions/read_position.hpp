@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -41,9 +41,7 @@ class ReadPosition {
   }
 
   // Marks are ignored until this is called.
-  void keep_cursor(wire::Cursor start) {
-    cursor_ = std::make_unique<wire::Cursor>(std::move(start));
-  }
+  void keep_cursor(wire::Cursor start) { cursor_ = std::move(start); }
   void pass_mark(const wire::CursorMark& mark) {
     if (cursor_) cursor_->note(mark);
   }
@@ -51,7 +49,7 @@ class ReadPosition {
 
  private:
   StreamPosition position_;
-  std::unique_ptr<wire::Cursor> cursor_;
+  std::optional<wire::Cursor> cursor_;  // Every message moves it, so it is not on the heap.
 };
 
 }  // namespace canopy::detail

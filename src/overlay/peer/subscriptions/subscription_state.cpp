@@ -67,7 +67,7 @@ void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive>
 }
 
 void SubscriptionState::prefetch() const noexcept {
-  constexpr std::size_t hot_bytes = 368;  // including the mutex of a subclass
+  constexpr std::size_t hot_bytes = 440;  // including the mutex of a subclass
   prefetch_bytes(this, 1);
   prefetch_objects(options_.queue_bytes_max, options_.shared_room);
   prefetch_bytes(&client_, hot_bytes);
