@@ -33,6 +33,7 @@ include(CanopyTargets)
 include(CanopyTestFiles)
 include(CanopyPrecompiled)
 include(CanopyQuickBuild)
+include(CanopyProfile)
 
 enable_testing()
 if(CANOPY_TOOLS OR CANOPY_TESTS OR CANOPY_INSTALL)

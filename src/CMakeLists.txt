@@ -74,6 +74,9 @@ canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_proto canopy_wire
 canopy_reuse_precompiled(canopy_asio_headers canopy_io canopy_links canopy_files
   canopy_node canopy_clients canopy_daemon canopy_connection canopy_client canopy_sim)
 
+canopy_profile(canopy_base canopy_io canopy_proto canopy_wire canopy_pastry canopy_scribe
+  canopy_links canopy_connection canopy_client canopy_node canopy_clients)
+
 canopy_optimise(canopy_sim canopy_simulation_optimised)
 
 if(CANOPY_GROUPS_ONLY)
@@ -94,6 +97,8 @@ canopy_library(gateway
 canopy_library(nats FOLDERS clients/nats DEPENDS clients http)
 canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modules
   DEPENDS daemon gateway nats LIBS ${CANOPY_LIBPROMETHEUS})
+
+canopy_profile(canopy_nats)
 
 # For programs that embed Canopy with queues.
 add_library(canopy::canopy ALIAS canopy_gateway)

@@ -37,13 +37,13 @@ compile_jobs() {
     echo $((jobs > 0 ? jobs : 1))
 }
 
-# build_programs NAME [PRESET]: what goes wrong is in build/NAME.log, and printed.
+# build_programs NAME [PRESET [CMAKE_OPTION...]]: what goes wrong is in build/NAME.log, and printed.
 build_programs() {
     local log=build/$1.log preset=${2:-release}
     local build=(cmake --build "build/$preset" -j "$(compile_jobs)" --target canopyd canopy)
     mkdir -p build
     [[ -x build/$preset/bin/canopyd ]] || echo "building: the first time takes some minutes" >&2
-    cmake --preset "$preset" >"$log" 2>&1 || { cat "$log" >&2; exit 1; }
+    cmake --preset "$preset" "${@:3}" >"$log" 2>&1 || { cat "$log" >&2; exit 1; }
     if [[ -t 2 ]]; then
         "${build[@]}" >&2
     else

@@ -11,6 +11,7 @@ endfunction()
 
 fanout_worker(canopy canopy::node)
 canopy_optimise(fanout_harness fanout-canopy)
+canopy_profile(fanout_harness)
 # The other workers do not link Asio, which the precompiled header needs.
 set_property(TARGET fanout_harness PROPERTY DISABLE_PRECOMPILE_HEADERS ON)
 canopy_link_first(fanout-canopy common overlay node)

@@ -12,6 +12,10 @@
 
 #include "bench/fanout/message_format.hpp"
 
+#ifdef CANOPY_WRITES_PROFILE
+extern "C" void __gcov_dump();
+#endif
+
 namespace canopy::fanout {
 
 namespace {
@@ -99,6 +103,9 @@ void run_worker(int argc, char** argv, TransportFactory factory) {
     std::cerr << argv[0] << ": " << error.what() << '\n';
     std::_Exit(1);
   }
+#ifdef CANOPY_WRITES_PROFILE
+  __gcov_dump();
+#endif
   std::_Exit(0);
 }
 

@@ -59,19 +59,25 @@ def count_distinct(bitmaps: list[str]) -> int:
     return union.bit_count()
 
 
+def deliver(run: Deployment) -> list[Figures]:
+    """Returns the results of the publishers, once the subscribers have their messages."""
+    results = ask_all(run.publishers, "publish", run.seconds + ANSWER_TIMEOUT_S)
+    published = sum(result["published"] for result in results)
+    if run.row.delivery == Delivery.ALL:
+        ask_all(run.subscribers, f"wait {published}")
+    else:
+        wait_for_shared(run, published)
+    return results
+
+
 def measure(case: Case) -> Figures:
     run = Deployment(ROWS[case.row], case.system, case.programs, case.folder, case.options.seconds)
     case.cleanup.callback(stop_all, run.processes)
     run.start()
     connect(run)
     cpu_before = sum(process.cpu_ns() for process in run.processes)
-    shared = run.row.delivery != Delivery.ALL
-    results = ask_all(run.publishers, "publish", run.seconds + ANSWER_TIMEOUT_S)
+    results = deliver(run)
     published = sum(result["published"] for result in results)
-    if shared:
-        wait_for_shared(run, published)
-    else:
-        ask_all(run.subscribers, f"wait {published}")
     cpu_ns = sum(process.cpu_ns() for process in run.processes) - cpu_before
     reports = ask_all(run.subscribers, "report")
 
@@ -91,7 +97,7 @@ def measure(case: Case) -> Figures:
     }
     for fault in ("duplicates", "reordered", "malformed"):
         figures[fault] = sum(report[fault] for report in reports)
-    if shared:
+    if run.row.delivery != Delivery.ALL:
         distinct = count_distinct(ask_all(run.subscribers, "sequences"))
         figures["lost"] = max(0, published - distinct)
         figures["duplicates"] += deliveries - distinct
