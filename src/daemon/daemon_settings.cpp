@@ -384,7 +384,7 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_flow(table, settings.overlay.scribe.flow);
   declare_relay(table, settings.overlay.scribe.relay);
   table.add("sole-publisher-routes", settings.overlay.scribe.sends_directly,
-            "send straight to the members of small best-effort groups, however many peers publish; "
+            "send straight to the members of small best-effort groups from up to 32 peers; "
             "on by default, turn off with =false");
   declare_access(table, settings);
   declare_cluster(table, settings);
