@@ -60,8 +60,8 @@ class Subscriptions(unittest.TestCase):
 
     def test_overloaded_peers_send_hardly_more_bytes(self):
         usual, overloaded = (self.measure("agents", "--message-cost", cost, sizes=SIZES[1:])[0]
-                             for cost in ("0", "2500" if FULL else "6000"))
-        self.assertGreater(overloaded["ready_seconds"], 5 * usual["ready_seconds"])
+                             for cost in ("0", "2200" if FULL else "4000"))
+        self.assertGreater(overloaded["ready_seconds"], 10 * usual["ready_seconds"])
         self.assertLessEqual(overloaded["bytes_added_per_peer"],
                              1.3 * usual["bytes_added_per_peer"])
 
