@@ -234,6 +234,7 @@ void Pastry::tick() {
     state_.overload.note_overload(now);
   const Turn turn(*this);
   wake_ = never;
+  last_late_turn_ = never;
   // Messages that were in flight at the departure are still retried.
   if (state_.has_left) return parts_.forwarder.retry_overdue();
   for (const PeerRef peer : parts_.prober.expire()) {
@@ -282,12 +283,17 @@ MonoTime Pastry::deadline() {
 // A process that was stopped, or starved, finds its deadlines long past and the
 // answers unread: it asks again before it blames anybody, and tells those who
 // may have given it up that it is back.
+//
+// While the late timer waits behind messages, only a pause between two of them is a further stall.
+// Otherwise a backlog would repeat all probes twice a second, and their answers would lengthen it.
 void Pastry::notice_stall() {
   const Config& config = state_.config;
   const MonoTime now = state_.now();
-  if (wake_ == never || now <= wake_ + config.probe_timeout) return;
-  const Duration slept = now - wake_;
+  const MonoTime since = last_late_turn_ == never ? wake_ : std::exchange(last_late_turn_, now);
+  if (since == never || now <= since + config.probe_timeout) return;
+  const Duration slept = now - since;
   wake_ = now;
+  last_late_turn_ = now;
   ++state_.counters.stalls;
   const bool acts = state_.maintains();
   const bool lapsed = acts && parts_.leases.start_over();  // before anything is sent again

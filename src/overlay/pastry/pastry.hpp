@@ -165,9 +165,10 @@ class Pastry {
 
   NodeState state_;
   Parts parts_;
-  unsigned depth_ = 0;        // of calls within calls
-  bool waits_ended_ = false;  // held messages may be delivered now
-  MonoTime wake_ = never;     // what Env was asked for last
+  unsigned depth_ = 0;               // of calls within calls
+  bool waits_ended_ = false;         // held messages may be delivered now
+  MonoTime wake_ = never;            // what Env was asked for last
+  MonoTime last_late_turn_ = never;  // Set from a stall until the next tick().
 };
 
 }  // namespace canopy::pastry

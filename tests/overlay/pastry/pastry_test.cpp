@@ -101,6 +101,22 @@ TEST(Pastry, InactiveNodesAloneFormNoIsland) {
   EXPECT_FALSE(a.seen.stalls.empty());
 }
 
+TEST(Pastry, ATimerThatWaitsBehindABacklogIsOneStall) {
+  TestNetwork network{Config{}};
+  network.grow(5);
+  TestNode& busy = *network.ring().front();
+  network.hang(busy);
+  for (int turn = 0; turn < 50; ++turn) {
+    network.run_for(100ms);
+    busy.pastry->look_at_clock();
+  }
+  EXPECT_EQ(busy.pastry->counters().stalls, 1U);
+
+  network.run_for(1s);
+  busy.pastry->look_at_clock();
+  EXPECT_EQ(busy.pastry->counters().stalls, 2U) << "a pause within the backlog is another one";
+}
+
 TEST(Pastry, JoinsSurviveTenPercentLoss) {
   TestNetwork network{Config{}, 5};
   network.grow(1);
