@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 4.4)
 project(canopy_examples LANGUAGES CXX)
 
 if(NOT TARGET canopy::canopy)
-  find_package(canopy 0.5 REQUIRED)
+  find_package(canopy 0.7 REQUIRED)
 endif()
 
 add_executable(publish_subscribe publish_subscribe.cpp)
