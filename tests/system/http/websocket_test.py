@@ -33,7 +33,7 @@ class Client:
     async def call(self, op, **fields):
         await self.send(op, ref="call", **fields)
         answer = await self.next()
-        assert answer["ref"] == "call", answer
+        assert answer.get("ref") == "call", answer
         return answer
 
     async def ok(self, op, **fields):
