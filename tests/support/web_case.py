@@ -55,9 +55,11 @@ class Events:
             fields[name] = value
         return fields
 
-    def next(self):
+    def next(self, ignored="skipped"):
+        """An idle subscription can get `skipped` at any time, which only renews its cursor."""
         deadline = time.monotonic() + DEADLINE_S
-        while "data" not in (fields := self.block()):
+        while "data" not in (fields := self.block()) or fields.get("event", "message") == ignored:
+            self.last_id = fields.get("id", self.last_id)
             assert time.monotonic() < deadline, "only heartbeats arrived"
         self.last_id = fields.get("id", self.last_id)
         event = json.loads(fields["data"])

@@ -97,7 +97,8 @@ class Durable(WebCase):
                          [("shop.a", 1), ("shop.b", 3)])
         first = stream.last_id
         self.assertEqual(stream.next()["position"], 4)
-        self.assertEqual(stream.next(), {"event": "skipped", "after": first[:-1] + "5"})
+        self.assertEqual(stream.next(ignored=None),
+                         {"event": "skipped", "after": first[:-1] + "5"})
         resumed = self.events(self.a, "shop", headers={"Last-Event-ID": first})
         self.assertEqual([resumed.next()["group"] for _ in range(2)], ["shop.c", "cart.b"])
         self.assert_refused(self.a.call(group_path("shop", "events?filter=a..b")), 400, "filter")

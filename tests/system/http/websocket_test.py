@@ -24,9 +24,11 @@ class Client:
         await self.socket.send(json.dumps({"op": op, **fields}))
 
     async def next(self):
-        frame = await asyncio.wait_for(self.socket.recv(), DEADLINE_S)
-        if isinstance(frame, str):
-            return json.loads(frame)
+        """An idle subscription can get `skipped` at any time, which only renews its cursor."""
+        async with asyncio.timeout(DEADLINE_S):
+            while isinstance(frame := await self.socket.recv(), str):
+                if (event := json.loads(frame))["event"] != "skipped":
+                    return event
         line, _, payload = frame.partition(b"\n")
         return json.loads(line) | {"payload": payload}
 
