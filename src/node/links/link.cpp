@@ -17,7 +17,8 @@ namespace {
 
 constexpr Duration congestion_allowance = std::chrono::seconds(3);
 constexpr Duration congested_silence_max = std::chrono::seconds(20);
-// A link is quiet once it has written less than this between looks at its path for `quiet_after`.
+// A link that writes less than this between two calls of follow_path() is not busy. It counts as
+// quiet once it has not been busy for `quiet_after`.
 constexpr std::uint64_t quiet_bytes_max = 1024;
 constexpr Duration quiet_after = std::chrono::seconds(2);
 constexpr Duration quiet_path_interval = std::chrono::seconds(10);

@@ -20,7 +20,8 @@ inline bool is_read(const Call& call) {
 }
 
 // A transfer has its own lane on the link, so that its window delays neither other calls nor the
-// group's multicasts. Nor do the pages of a read delay the answers to appends.
+// group's multicasts. Nor do the pages of a read delay the answers to appends. The arithmetic only
+// derives two further ids from the group's.
 inline Id link_lane_of(const Call& call) {
   if (!is_append(call) && !is_read(call)) return {};
   const Id group = group_of(call);
