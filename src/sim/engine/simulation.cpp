@@ -341,29 +341,41 @@ bool Simulation::step(MonoTime limit) {
   now_ = event->at;
   ++events_;
   if (ids_.size() >= prefetch_nodes_min) prefetch_ahead();
-  VirtualNode& node = nodes_[event->subject];
-  const bool needs_processor = event->kind == message_arrives || event->kind == node_wakes;
-  if (needs_processor && (node.busy_until_ > now_ || !node.ready_.empty())) {
-    await_processor(node, *event);
-  } else {
-    handle(*event);
-  }
+  const bool waits = await_processor(*event);
+  if (!waits) handle(*event);
   return true;
 }
 
-void Simulation::charge(VirtualNode& node) {
-  node.busy_until_ = std::max(node.busy_until_, now_) + message_cost_;
+void Simulation::set_message_cost(Duration cost) {
+  message_cost_ = cost;
+  processors_.resize(nodes_.size());
 }
 
-// A node with waiting events has exactly one event `processor_frees` scheduled.
-void Simulation::await_processor(VirtualNode& node, const Event& event) {
-  if (node.ready_.empty()) wheel_.schedule({node.busy_until_, node.index_, 0, processor_frees});
-  node.ready_.push(event);
+void Simulation::charge(const VirtualNode& node) {
+  if (node.index_ >= processors_.size()) return;
+  MonoTime& busy_until = processors_[node.index_].busy_until;
+  busy_until = std::max(busy_until, now_) + message_cost_;
 }
 
-void Simulation::use_processor(VirtualNode& node) {
-  while (!node.ready_.empty() && node.busy_until_ <= now_) handle(node.ready_.pop());
-  if (!node.ready_.empty()) wheel_.schedule({node.busy_until_, node.index_, 0, processor_frees});
+// Returns false if the event can be handled now. A node with waiting events has exactly one event
+// `processor_frees` scheduled.
+bool Simulation::await_processor(const Event& event) {
+  if (event.subject >= processors_.size()) return false;
+  if (event.kind != message_arrives && event.kind != node_wakes) return false;
+  Processor& processor = processors_[event.subject];
+  if (processor.waiting.empty()) {
+    if (processor.busy_until <= now_) return false;
+    wheel_.schedule({processor.busy_until, event.subject, 0, processor_frees});
+  }
+  processor.waiting.push(event);
+  return true;
+}
+
+void Simulation::use_processor(NodeIndex node) {
+  Processor& processor = processors_[node];
+  while (!processor.waiting.empty() && processor.busy_until <= now_)
+    handle(processor.waiting.pop());
+  if (!processor.waiting.empty()) wheel_.schedule({processor.busy_until, node, 0, processor_frees});
 }
 
 // In a large simulation every event finds its node evicted from the cache. Each stage loads the
@@ -402,7 +414,7 @@ void Simulation::handle(const Event& event) {
     case message_arrives: return arrive(event.detail);
     case node_wakes: return wake(node, event.detail);
     case uplink_sends: return use_uplink(node);
-    case processor_frees: return use_processor(node);
+    case processor_frees: return use_processor(node.index_);
     case refusal_arrives: {
       const Flight flight = flights_.take(event.detail);
       if (node.state_ != NodeState::running || node.self_ != flight.from) return;

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/fifo.hpp"
 #include "base/peer.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
@@ -83,9 +84,9 @@ class Simulation {
   void resume(NodeIndex node);
   void set_clock_drift(NodeIndex node, std::int32_t ppm);
   void jump_clock_ahead(NodeIndex node, Duration by);
-  // From now on, sending or receiving a message occupies a node for this long. Its messages and
-  // timers wait meanwhile, in their order.
-  void set_message_cost(Duration cost) { message_cost_ = cost; }
+  // From now on, sending or receiving a message occupies each existing node for this long. Its
+  // messages and timers wait meanwhile, in their order.
+  void set_message_cost(Duration cost);
 
   std::size_t size() const { return nodes_.size(); }
   NodeState state(NodeIndex node) const { return nodes_[node].state_; }
@@ -136,6 +137,11 @@ class Simulation {
     processor_frees,
   };
 
+  struct Processor {
+    MonoTime busy_until{};
+    Fifo<Event> waiting;
+  };
+
   void start_process(VirtualNode& node);
   void stop_process(VirtualNode& node);
   void send(VirtualNode& from, PeerRef to, wire::Message&& message);
@@ -147,9 +153,9 @@ class Simulation {
   void schedule_wake(VirtualNode& node);
   void prefetch_ahead();
   void handle(const Event& event);
-  void charge(VirtualNode& node);
-  void await_processor(VirtualNode& node, const Event& event);
-  void use_processor(VirtualNode& node);
+  void charge(const VirtualNode& node);
+  bool await_processor(const Event& event);
+  void use_processor(NodeIndex node);
   void arrive(std::uint32_t slot);
   void refuse(const Flight& flight);
   void wake(VirtualNode& node, std::uint32_t generation);
@@ -172,6 +178,7 @@ class Simulation {
   FlightPool flights_;
   MonoTime now_{};
   Duration message_cost_{};
+  std::vector<Processor> processors_;  // by node; empty unless messages have a cost
   std::deque<VirtualNode> nodes_;
   std::vector<Id> ids_;                  // by node
   std::vector<NodeIndex> node_of_peer_;  // by PeerRef

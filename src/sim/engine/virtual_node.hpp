@@ -7,13 +7,11 @@
 #include <map>
 #include <memory>
 
-#include "base/fifo.hpp"
 #include "base/random.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/env.hpp"
 #include "sim/engine/network.hpp"
 #include "sim/engine/process.hpp"
-#include "sim/engine/timing_wheel.hpp"
 #include "sim/engine/virtual_clock.hpp"
 
 namespace canopy::sim {
@@ -71,8 +69,6 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   MonoTime wake_requested_ = never;    // the earliest since the last tick
   MonoTime wake_scheduled_ = never;    // of the event that counts
   MonoTime uplink_scheduled_ = never;
-  MonoTime busy_until_{};
-  Fifo<Event> ready_;  // events that wait for the processor
   Random random_;
   VirtualClock clock_;
   std::map<Id, wire::GroupState> disk_;  // SimulationConfig::disks
