@@ -164,7 +164,7 @@ void Ordering::attached(Group& group, const Id& id, const wire::Position& positi
 void Ordering::close(Group& group, const wire::JoinRefused& end) {
   OrderStream& stream = group.order->stream;
   if (!stream.started()) return;
-  std::vector<OrderStream::Step> steps;
+  OrderStream::Steps steps;
   while (stream.hole()) stream.give_up(core_.now(), steps);
   for (const OrderStream::Step& step : steps) deliver(*group.order, end.group, step, true);
   const auto [epoch, sequence] = stream.position();
@@ -217,7 +217,7 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
   // node asks again, and then accepts the answer.
   const auto* lost = get_if<wire::LostUpTo>(&item);
   if (lost && !lost->congestion && group->has_plans && table_.plans->is_draining(id)) return;
-  std::vector<OrderStream::Step> steps;
+  OrderStream::Steps steps;
   const auto verdict = order.stream.offer(item, core_.now(), steps);
   if (from) tree_.on_multicast(*group, id, from, verdict != OrderStream::Verdict::old);
   switch (verdict) {
@@ -263,7 +263,7 @@ void Ordering::answer_old(const Group& group, const OrderItem& item, PeerRef fro
   }
 }
 
-void Ordering::advance(Group& group, const std::vector<OrderStream::Step>& steps, PeerRef from) {
+void Ordering::advance(Group& group, const OrderStream::Steps& steps, PeerRef from) {
   group.order->advanced_at = core_.now();
   for (const OrderStream::Step& step : steps) {
     track(group, step.item, from);
@@ -435,7 +435,7 @@ void Ordering::close_hole(Group& group, const Id& id) {
     order.ask_at = again;  // of the next parent
     order.give_up_at = again + patience(group);
   } else {
-    std::vector<OrderStream::Step> steps;
+    OrderStream::Steps steps;
     order.stream.give_up(now, steps);
     advance(group, steps, {});
   }

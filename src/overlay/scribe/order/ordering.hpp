@@ -134,7 +134,7 @@ class Ordering {
   Duration patience(const Group& group) const;
   bool acceptable(const Group& group, const Id& id, PeerRef from) const;
 
-  void advance(Group& group, const std::vector<OrderStream::Step>& steps, PeerRef from);
+  void advance(Group& group, const OrderStream::Steps& steps, PeerRef from);
   void deliver(GroupOrder& order, const Id& id, const OrderStream::Step& step, bool member);
   void start(Group& group, const Id& id, const wire::Position& position);
   void miss(const Id& id, const Missed& missed, bool member);

@@ -19,7 +19,7 @@ constexpr Duration pass_interval = std::chrono::milliseconds(20);
 // The root's own item has its place in the stream whatever room there is: rather
 // than it, what is missing before it is lost.
 void offer_own(OrderStream& stream, const OrderItem& item, MonoTime now,
-               std::vector<OrderStream::Step>& steps) {
+               OrderStream::Steps& steps) {
   if (stream.offer(item, now, steps) != OrderStream::Verdict::no_room) return;
   while (stream.hole()) stream.give_up(now, steps);
   if (!follows(item, stream.position())) {
@@ -45,7 +45,7 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
                           ? epoch_after(highest, self.id, self.incarnation)
                           : std::nullopt;
   const std::uint64_t epoch = handed ? *handed : epoch_above(highest, self.id, self.incarnation);
-  std::vector<OrderStream::Step> steps;
+  OrderStream::Steps steps;
   const bool exact = handed || (closed && succession == Succession::rival_unused) ||
                      (succession == Succession::whole && closed.epoch == highest);
   const bool continues = exact || (is_failover && closed > stream.position());
@@ -222,7 +222,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   if (group->is_member() && publish.origin == core_.self)
     group->order->delivered_own_at = core_.now();
   table_.plans->send_chunks(*group, message, publish);
-  std::vector<OrderStream::Step> steps;
+  OrderStream::Steps steps;
   offer_own(stream, message, core_.now(), steps);
   // The old root may have given it a place as well, which counts before this one.
   if (stream.position() < position) {

@@ -13,7 +13,7 @@ void OrderStream::start(const wire::Position& position) {
   history_.begin(position);
 }
 
-OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, std::vector<Step>& steps) {
+OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, Steps& steps) {
   CANOPY_ASSERT(started());
   const wire::Position position = position_of(item);
   if (position <= position_) return Verdict::old;
@@ -34,7 +34,7 @@ OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, std::vecto
   return Verdict::early;
 }
 
-void OrderStream::take(OrderItem item, MonoTime now, std::vector<Step>& steps) {
+void OrderStream::take(OrderItem item, MonoTime now, Steps& steps) {
   if (auto* batch = get_if<wire::Multicast>(&item); batch && before(item) < position_)
     *batch = rest_after(*batch, position_);
   Step step{std::move(item), {}};
@@ -45,14 +45,14 @@ void OrderStream::take(OrderItem item, MonoTime now, std::vector<Step>& steps) {
 }
 
 // What is held here is not lost, though nobody else has it.
-void OrderStream::pass_over(const wire::LostUpTo& lost, MonoTime now, std::vector<Step>& steps) {
+void OrderStream::pass_over(const wire::LostUpTo& lost, MonoTime now, Steps& steps) {
   while (!held_.empty() && held_.begin()->first <= lost.position) give_up(now, steps);
   if (position_ >= lost.position) return;
   take(lost, now, steps);
   take_held(now, steps);
 }
 
-void OrderStream::take_held(MonoTime now, std::vector<Step>& steps) {
+void OrderStream::take_held(MonoTime now, Steps& steps) {
   while (!held_.empty()) {
     const auto& [first, since] = held_.begin()->second;
     if (follows(first, position_)) {
@@ -79,7 +79,7 @@ std::optional<OrderStream::Hole> OrderStream::hole() const {
   return Hole{position_, {latest_.epoch, latest_.sequence + 1}};
 }
 
-void OrderStream::give_up(MonoTime now, std::vector<Step>& steps) {
+void OrderStream::give_up(MonoTime now, Steps& steps) {
   const auto missing = hole();
   if (!missing) return;
   const wire::Position end = held_.empty() ? latest_ : before(held_.begin()->second.item);

@@ -8,7 +8,8 @@
 
 #include <map>
 #include <optional>
-#include <vector>
+
+#include <boost/container/small_vector.hpp>
 
 #include "base/quota.hpp"
 #include "overlay/scribe/common/order_item.hpp"
@@ -48,6 +49,7 @@ class OrderStream {
     OrderItem item;
     std::optional<Missed> missed;  // before it
   };
+  using Steps = boost::container::small_vector<Step, 1>;
   enum class Verdict {
     in_order,
     early,    // held back
@@ -55,7 +57,7 @@ class OrderStream {
     no_room,  // as early, but not even held back
   };
   // Appends what is in order now, this item and those that were held back for it.
-  Verdict offer(OrderItem item, MonoTime now, std::vector<Step>& steps);
+  Verdict offer(OrderItem item, MonoTime now, Steps& steps);
 
   // The source, a parent, has everything up to here; of a new source, no matter
   // what others had.
@@ -70,14 +72,14 @@ class OrderStream {
   };
   std::optional<Hole> hole() const;
   // What the hole would have held is lost.
-  void give_up(MonoTime now, std::vector<Step>& steps);
+  void give_up(MonoTime now, Steps& steps);
 
   std::size_t held() const noexcept { return held_.size(); }
 
  private:
-  void take(OrderItem item, MonoTime now, std::vector<Step>& steps);
-  void pass_over(const wire::LostUpTo& lost, MonoTime now, std::vector<Step>& steps);
-  void take_held(MonoTime now, std::vector<Step>& steps);
+  void take(OrderItem item, MonoTime now, Steps& steps);
+  void pass_over(const wire::LostUpTo& lost, MonoTime now, Steps& steps);
+  void take_held(MonoTime now, Steps& steps);
   void drop_first_held();
 
   Id group_;

@@ -8,7 +8,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <unordered_map>
+
+#include <boost/container/flat_map.hpp>
+#include <boost/container/small_vector.hpp>
 
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -22,7 +24,8 @@ class PublisherMarks {
   void note(const wire::MessageId& id, std::size_t capacity);
 
  private:
-  using Marks = std::unordered_map<std::uint64_t, std::uint64_t>;  // looked up, never iterated
+  // Most groups have one publisher, whose mark then needs no memory of its own.
+  using Marks = boost::container::small_flat_map<std::uint64_t, std::uint64_t, 1>;
 
   Marks recent_;
   Marks older_;  // until the recent ones are full

@@ -33,7 +33,7 @@ class OrderStreamTest : public testing::Test {
 
   OrderStream::Room room{HistoryRoom(std::size_t{1} << 20), Quota(4, std::size_t{1} << 20)};
   OrderStream stream{order_group, room, std::size_t{1} << 20};
-  std::vector<OrderStream::Step> steps;
+  OrderStream::Steps steps;
 };
 
 TEST_F(OrderStreamTest, TakesWhatIsInOrder) {
@@ -145,7 +145,7 @@ TEST_F(OrderStreamTest, WhateverTheOrderOfArrivalTheOrderOfYieldingIsOne) {
     items.push_back(epoch_start(3, {2, 10}, true));
     for (std::uint64_t n = 1; n <= 10; ++n) items.push_back(multicast(3, n));
     Random random(seed);
-    std::vector<OrderStream::Step> yielded;
+    OrderStream::Steps yielded;
     for (int i = 0; i < 300; ++i) {
       other.offer(items[random.below(items.size())], stream_time, yielded);
     }
