@@ -20,7 +20,7 @@ Fields::Fields(json::value object, std::string path) : path_(std::move(path)) {
     throw InvalidRequest((path_.empty() ? "the request" : "'" + path_ + "'") +
                          " must be a JSON object");
   object_ = std::move(object.get_object());
-  known_.reserve(16);
+  known_.reserve(32);
 }
 
 Fields Fields::from_json(std::string_view text) {
@@ -130,11 +130,12 @@ void Fields::refuse_unknown() const {
 }
 
 void Fields::refuse(std::string_view name, std::string_view problem) const {
-  throw InvalidRequest(fmt::format("'{}' {}", path_of(name), problem));
+  throw InvalidRequest(
+      fmt::format("'{}' {}", path_of(printable_excerpt(name, max_name_size)), problem));
 }
 
 std::string Fields::path_of(std::string_view name) const {
-  return (path_.empty() ? "" : path_ + ".") + printable_excerpt(name, max_name_size);
+  return (path_.empty() ? "" : path_ + ".") + std::string(name);
 }
 
 }  // namespace canopy::clients

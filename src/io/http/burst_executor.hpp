@@ -27,7 +27,7 @@ class BurstExecutor {
 
   template <class Function>
   void execute(Function function) const {
-    state_->ready.push([kept = std::make_shared<Function>(std::move(function))] { (*kept)(); });
+    state_->ready.push(std::move(function));
     if (std::exchange(state_->scheduled, true)) return;
     schedule();
   }
@@ -45,7 +45,7 @@ class BurstExecutor {
  private:
   struct State {
     boost::asio::any_io_executor loop;
-    Fifo<std::function<void()>> ready;
+    Fifo<std::move_only_function<void()>> ready;
     bool scheduled;
   };
 

@@ -21,6 +21,7 @@ constexpr unsigned final_frame_bit = 0x80;
 // Commands and pings cause output, so reading pauses while this much is unsent.
 constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t read_step_bytes = std::size_t{64} << 10;
+constexpr std::size_t kept_buffer_bytes_max = std::size_t{4} << 10;
 
 // Presents a Connection to Beast as a stream. A write is always complete, so Beast's frames cannot
 // interleave with other frames.
@@ -133,7 +134,9 @@ class BeastReader final : public WebSocketReader, public std::enable_shared_from
   }
 
   void read() override {
-    if (std::exchange(reading_, true)) return;
+    if (state_ == State::handling) state_ = State::handling_then_reading;
+    if (state_ != State::paused) return;
+    state_ = State::reading;
     stream_.async_read_some(
         message_, read_step_bytes,
         [self = shared_from_this()](error_code error, std::size_t) { self->received(error); });
@@ -142,16 +145,22 @@ class BeastReader final : public WebSocketReader, public std::enable_shared_from
   void wake() override { stream_.next_layer().wake(); }
 
  private:
+  // The handler uses the buffer, so a read that it asks for starts when it has returned.
+  enum class State : std::uint8_t { paused, reading, handling, handling_then_reading };
+
   void received(error_code error) {
     Connection& connection = stream_.next_layer().connection();
     if (!connection.is_open()) return connection.finish();
     if (error) return close(error);
-    reading_ = false;
+    state_ = State::paused;
     if (!stream_.is_message_done()) return read();
-    // The handler may start the next read, which needs an empty buffer.
-    const beast::flat_buffer message = std::exchange(message_, {});
-    handler_({static_cast<const char*>(message.data().data()), message.size()},
+    state_ = State::handling;
+    handler_({static_cast<const char*>(message_.data().data()), message_.size()},
              stream_.got_binary());
+    message_.clear();
+    if (message_.capacity() > kept_buffer_bytes_max) message_.shrink_to_fit();
+    const State asked = std::exchange(state_, State::paused);
+    if (asked == State::handling_then_reading) read();
   }
 
   // Beast's close frames have a code, but no reason.
@@ -178,7 +187,7 @@ class BeastReader final : public WebSocketReader, public std::enable_shared_from
   const std::size_t bytes_max_;
   const Handler handler_;
   beast::flat_buffer message_;
-  bool reading_ = false;
+  State state_ = State::paused;
 };
 
 }  // namespace
