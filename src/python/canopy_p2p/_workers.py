@@ -20,11 +20,9 @@ ABANDONMENTS_MAX = 3
 
 
 def current_worker() -> Worker:
-    try:
-        task = asyncio.current_task(asyncio.get_running_loop())  # this way it raises sooner
-    except RuntimeError:  # this thread runs no event loop
-        task = None
-    return task or threading.current_thread()
+    # The public functions raise in a thread without a loop, which takes longer than a quick job.
+    loop = asyncio._get_running_loop()
+    return (asyncio.current_task(loop) if loop else None) or threading.current_thread()
 
 
 def _has_ended(worker: Worker) -> bool:

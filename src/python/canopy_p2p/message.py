@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import struct
 from collections.abc import Iterator
 from datetime import datetime, timezone
@@ -20,6 +21,7 @@ _ORIGIN = struct.Struct("QQQ20s")
 _POINTER = struct.calcsize("P")
 # kind, flags, group, data, size, headers, header_count, epoch, position, count, code, text, origin
 _EVENT = f"iIPPNPNQQQqP{_POINTER}x{_ORIGIN.size}s"
+_EVENT_BYTES = struct.calcsize(_EVENT + "0P")
 _HEADER = struct.Struct("PNPN")
 _LIST = struct.Struct("NP")
 # It starts at the address 1. Slicing it is several times as fast as ctypes.string_at().
@@ -28,18 +30,24 @@ MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
 
 def _copy_events(batch: Handle) -> tuple[range, bytes]:
     """The events' addresses and bytes. The library keeps them in one array."""
-    count, items = _LIST.unpack(ctypes.string_at(batch.pointer, _LIST.size))
-    first, *second = (ctypes.c_void_p * min(count, 2)).from_address(items)
-    stride = second[0] - first if second else struct.calcsize(_EVENT + "0P")
+    start = (batch.pointer.value or 0) - 1
+    count, items = _LIST.unpack(MEMORY[start:start + _LIST.size])
+    first, *second = memoryview(MEMORY[items - 1:items - 1 + min(count, 2) * _POINTER]).cast("P")
+    stride = second[0] - first if second else _EVENT_BYTES
+    end = first + stride * count
     # Copying them at once is much faster than reading each field.
-    return range(first, first + stride * count, stride), ctypes.string_at(first, stride * count)
+    return range(first, end, stride), MEMORY[first - 1:end - 1]
 
 
 def events_in(batch: Handle) -> Iterator[tuple[int, tuple[Any, ...]]]:
     """Yields each event's address and fields."""
     addresses, events = _copy_events(batch)
-    padding = addresses.step - struct.calcsize(_EVENT)
-    return zip(addresses, struct.iter_unpack(f"{_EVENT}{padding}x", events))
+    return zip(addresses, _padded_event(addresses.step).iter_unpack(events))
+
+
+@functools.cache
+def _padded_event(stride: int) -> struct.Struct:
+    return struct.Struct(f"{_EVENT}{stride - struct.calcsize(_EVENT)}x")
 
 
 def columns_in(batch: Handle, flags: set[int]) -> tuple[list[str], list[bytes], list[int]] | None:

@@ -157,10 +157,11 @@ class Subscription:
     def _receive(self, timeout: float | None, in_loop: bool) -> Message:
         if self._jobs.running:
             self._ask()
-        if message := self._next(False):
+        if message := self._next():
             return self._start(message, current_worker(), in_loop) if message._job else message
         for wait_ms in slices(timeout):
-            if message := self._next(True) or (self._next(True) if self._wait(wait_ms) else None):
+            self._wait(wait_ms)
+            if message := self._next():
                 return self._start(message, current_worker(), in_loop) if message._job else message
         raise Timeout(f"{self.group}: no message has come in time", Code.TIMED_OUT)
 
@@ -179,7 +180,7 @@ class Subscription:
         try:
             if self._turn.is_over():
                 await self._turn.renew()
-            while not (message := self._next(True)):
+            while not (message := self._next()):
                 await self._readable.wait(self._descriptor())
             return self._start(message, worker, in_loop) if message._job else message
         except Closed:
@@ -227,27 +228,27 @@ class Subscription:
         check(quick.canopy_subscription_fd(self._handle.pointer, ctypes.byref(descriptor)))
         return descriptor.value
 
-    def _wait(self, wait_ms: int) -> bool:
+    def _wait(self, wait_ms: int) -> None:
         watch = select.poll()
         watch.register(self._descriptor(), select.POLLIN)
-        return bool(watch.poll(wait_ms))
+        watch.poll(wait_ms)
 
     def _commit(self, message: Message, timeout: float | None) -> Call[None]:
         return Call(no_result, quick.canopy_start_commit, self._handle.pointer, message.epoch,
                     message.position, milliseconds(timeout))
 
-    def _next(self, takes: bool) -> Message | None:
-        """Does not wait. With `takes`, it asks the library if nothing is here."""
+    def _next(self) -> Message | None:
+        """Does not wait. It asks the library if nothing is here."""
         while True:
             item: Message | Error | str | None
             try:
-                item = self._taken.popleft()
-            except IndexError:
+                item = self._taken.popleft() if self._taken else None
+            except IndexError:  # another thread was quicker
                 item = None
             if type(item) is Message:
                 return item
             if item is None:
-                if takes and self._take():
+                if self._take():
                     continue
                 return None
             if isinstance(item, str):
@@ -269,7 +270,8 @@ class Subscription:
 
     def _take(self) -> bool:
         """KeyboardInterrupt can come between any two steps, so the batch stays until it is read."""
-        self._descriptor()  # fails in a child process, where the lock may be held for ever
+        if self._handle.is_inherited:
+            self._descriptor()  # This raises. In a child process, the lock may be held for ever.
         with self._taking:
             if self._jobs.returned:
                 self._taken.append(self._jobs.returned.popleft())
