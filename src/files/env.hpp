@@ -81,11 +81,10 @@ class Env {
  public:
   using Task = std::function<void()>;
   using Done = std::function<void(const Problem&)>;
-  using OnPublished = std::function<void(const Problem&, std::uint64_t members)>;
   using OnReplies = std::function<void(const Problem&, const std::vector<Buffer>&)>;
   using OnRestriction = std::function<void(const Problem&, const Restriction&)>;
 
-  // The limit for counting members, and for the replies to a request to all.
+  // The limit for the replies to a request to all.
   static constexpr std::chrono::milliseconds members_time{3000};
 
   explicit Env(Locality locality) : here(std::move(locality)) {}
@@ -105,8 +104,7 @@ class Env {
   // `on_state` is called without a problem once joined, and with one when the membership fails.
   // The result leaves the group.
   virtual Task join(const Interest& interest, Done on_state) = 0;
-  virtual void publish(const std::string& group, Buffer payload, bool count_members,
-                       OnPublished done) = 0;
+  virtual void publish(const std::string& group, Buffer payload, Done done) = 0;
   virtual void request(const std::string& group, Buffer payload, bool to_all, OnReplies done) = 0;
   virtual void create(const std::string& group, Done done) = 0;
   virtual void remove(const std::string& group, Done done) = 0;

@@ -506,8 +506,8 @@ void Receiver::tick() {
   if (env_.now() >= restore_at_) {
     restore_at_ = never;
     catalog_.trim(env_.here.payload_bytes_max);
-    env_.publish(env_.here.group, Buffer::copy_of(catalog_.announcement({})), false,
-                 [](const Problem&, std::uint64_t) {});
+    env_.publish(env_.here.group, Buffer::copy_of(catalog_.announcement({})),
+                 [](const Problem&) {});
   }
   for (auto& [id, download] : downloads_) {
     download.tick();

@@ -59,6 +59,10 @@ Auditor::Handlers StatusService::audit_handlers(Audit audit) {
 
 bool StatusService::on_inquiry(const Buffer& payload, const Respond& respond) {
   if (!respond) return false;
+  if (payload.empty()) {  // A sender is counting the receivers.
+    respond(Buffer());
+    return true;
+  }
   const Inquiry inquiry = parse_as<Inquiry>(payload.view()).value_or(Inquiry());
   (inquiry.verify() ? contents_ : sizes_)
       .ask(inquiry.nonce().substr(0, inquiry_nonce_bytes_max),

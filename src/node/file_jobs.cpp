@@ -67,7 +67,8 @@ JobResult run_job(Node& node, const Locality& here, const std::string& token, co
       if (cancelled) job->stop(problem_from(errc::cancelled));
       if (env.node_stopped()) job->stop(problem_from(errc::shutting_down));
       job->tick();
-      loop->run_for(Job::tick_interval);
+      const auto next_tick = std::chrono::steady_clock::now() + Job::tick_interval;
+      while (!job->outcome() && loop->run_one_until(next_tick) != 0) continue;
     }
     const auto* query = dynamic_cast<const StatusQuery*>(job.get());
     return {*job->outcome(), query ? query->status() : FileStatus{.transfers = job->transfers()}};

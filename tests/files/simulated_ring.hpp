@@ -84,22 +84,20 @@ class SimulatedProcess final : public Env {
     return [&ring = ring_, id] { ring.members.erase(id); };
   }
 
-  void publish(const std::string& group, Buffer payload, bool /*count_members*/,
-               OnPublished done) override {
+  void publish(const std::string& group, Buffer payload, Done done) override {
     CANOPY_ASSERT(payload.size() <= here.payload_bytes_max);
     MonoTime& free_at = free_at_[group];
     free_at = std::max(free_at, now()) + Duration(10 * payload.size());
     later(free_at - now() + ring_.one_way, [=, this] {
       if (ring_.random.chance(ring_.loss) || (group == here.group && now() < ring_.rootless_until))
-        return done({errc::lost_root, "lost"}, 0);
+        return done({errc::lost_root, "lost"});
       ring_.last[group] = payload;
       const auto deliver = [&ring = ring_, group, payload] {
         for (const Interest& member : ring.members_of(group))
           if (member.last || !ring.random.chance(ring.loss)) member.on_message(payload, nullptr);
       };
-      const std::size_t members = ring_.members_of(group).size();
       ring_.backlog == Duration::zero() ? deliver() : ring_.after(ring_.backlog, deliver);
-      done({}, members);
+      done({});
     });
   }
 

@@ -203,13 +203,17 @@ void Schedule::on_published(const Parcel& parcel, bool succeeded, MonoTime now) 
   }
 }
 
-std::multiset<std::string> Schedule::ready_hosts(MonoTime now) const {
-  std::multiset<std::string> hosts;
-  for (const auto& [id, follower] : followers_) {
-    if (!lacks_data(follower) || (follower.report.in_stream() && is_heard(follower, now)))
-      hosts.insert(follower.report.host());
-  }
-  return hosts;
+std::size_t Schedule::ready_receivers(MonoTime now) const {
+  return static_cast<std::size_t>(std::ranges::count_if(followers_, [&](const auto& each) {
+    const Follower& follower = each.second;
+    return !lacks_data(follower) || (follower.report.in_stream() && is_heard(follower, now));
+  }));
+}
+
+bool Schedule::have_all_ended() const {
+  return std::ranges::all_of(followers_, [](const auto& each) {
+    return state_from(each.second.report.state()) > TransferState::running;
+  });
 }
 
 bool Schedule::has_served_one() const {

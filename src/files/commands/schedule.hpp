@@ -29,8 +29,10 @@ class Schedule {
   void on_published(const Parcel& parcel, bool succeeded, MonoTime now);
 
   std::uint64_t wanted_bytes() const noexcept { return wanted_bytes_; }
-  // The hosts of the receivers that the first round need not wait for.
-  std::multiset<std::string> ready_hosts(MonoTime now) const;
+  // Counts the receivers that the first round need not wait for.
+  std::size_t ready_receivers(MonoTime now) const;
+  // Whether every receiver has reported that it is complete or has failed.
+  bool have_all_ended() const;
   // Whether some receiver needs nothing more from the sender's files.
   bool has_served_one() const;
   // Whether some receiver has reported that it has every block.

@@ -19,10 +19,8 @@ constexpr Duration catalog_wait = 6min;
 constexpr Duration announce_interval = 5s;
 constexpr Duration retry_pause = 250ms;
 constexpr Duration retry_time_max = 30s;
-// How long the start waits for hosts whose receivers have not reported.
+// How long the start waits for receivers that have been counted, but have not reported.
 constexpr Duration gathering_time = 1s;
-// One host may have several receivers.
-constexpr Duration transfer_time_min = 250ms;
 constexpr Duration closing_time = 3s;
 // How long a successful transfer waits for the daemons to store its last announcement.
 constexpr Duration listing_time_max = 30s;
@@ -156,7 +154,7 @@ void Sender::announce() {
   announce_at_ = env_.now() + announce_interval;
   ++unanswered_;
   ++announced_;
-  const auto done = [this, number = announced_](const Problem& problem, std::uint64_t) {
+  const auto done = [this, number = announced_](const Problem& problem) {
     --unanswered_;
     if (!problem) stored_ = std::max(stored_, number);
     if (problem.is_final()) listing_ends_at_ = {};
@@ -166,20 +164,20 @@ void Sender::announce() {
     if (problem) announce_at_ = env_.now() + retry_pause;
     wake();
   };
-  env_.publish(env_.here.group, Buffer::copy_of(catalog_.announcement(transfer_id(offer_))), false,
+  env_.publish(env_.here.group, Buffer::copy_of(catalog_.announcement(transfer_id(offer_))),
                lifetime_.guard(done));
 }
 
-// Only receivers join the status group. Matching patterns count too, so this is an upper bound.
-void Sender::count_hosts() {
-  const auto done = [this, sent = env_.now()](const Problem&, std::uint64_t members) {
+// Each running receiver answers an empty request to the status group at once.
+void Sender::count_receivers() {
+  const auto done = [this, sent = env_.now()](const Problem&, const std::vector<Buffer>& replies) {
     if (phase_ == Phase::gathering)
       phase_ends_at_ =
           env_.now() + gathering_time + std::min<Duration>(3 * (env_.now() - sent), 2s);
-    members_ = members;
+    receivers_ = replies.size();
     wake();
   };
-  env_.publish(status_group(env_.here), {}, true, lifetime_.guard(done));
+  env_.request(status_group(env_.here), {}, true, lifetime_.guard(done));
 }
 
 void Sender::set_stage(Offer::Stage stage) {
@@ -274,17 +272,17 @@ void Sender::advance() {
     const std::vector<Offer>& earlier = catalog_.offers();
     offer_.set_order(std::max(time, earlier.empty() ? 0 : earlier.front().order() + 1));
     announce();
-    count_hosts();
+    count_receivers();
   }
   if (phase_ == Phase::gathering && has_gathered()) {
     if (!inherit()) return;
     phase_ = Phase::sending;
-    started_at_ = now;
   }
   if (phase_ == Phase::sending) stream_some();
   if (schedule_->wanted_bytes() <= hash_lead_bytes) preparation_->hash_some();
   if (phase_ != Phase::sending) return;
   if (!sealing_ && manifest_->complete() && schedule_->has_served_one()) confirm_source();
+  if (schedule_->have_all_ended()) finish_if_settled();
 }
 
 void Sender::close_if_due() {
@@ -300,11 +298,10 @@ void Sender::close_if_due() {
 }
 
 bool Sender::has_gathered() const {
-  const std::multiset<std::string> ready = schedule_->ready_hosts(env_.now());
-  if (!members_ || ready.size() < std::max<std::uint64_t>(options_.require, 1)) return false;
+  const std::size_t ready = schedule_->ready_receivers(env_.now());
+  if (!receivers_ || ready < std::max<std::uint64_t>(options_.require, 1)) return false;
   // Receivers may not yet have joined a status group that has just been created.
-  return (Names(ready.begin(), ready.end()).size() >= *members_ && !creates_groups_ &&
-          ready.size() >= gathered_) ||
+  return (ready >= std::max(*receivers_, gathered_) && !creates_groups_) ||
          env_.now() >= phase_ends_at_;
 }
 
@@ -336,12 +333,12 @@ bool Sender::inherit() {
 
 void Sender::reissue(Content content) {
   given_up_ = offer_;
-  gathered_ = schedule_->ready_hosts(env_.now()).size();
+  gathered_ = schedule_->ready_receivers(env_.now());
   remove_group(stream_group(env_.here, offer_));
   remove_group(reports_group(env_.here, offer_));
   phase_ = Phase::preparing;
   phase_ends_at_ = env_.now();
-  members_.reset();
+  receivers_.reset();
   reports_.reset();
   repairs_.reset();
   schedule_.reset();
@@ -387,8 +384,8 @@ void Sender::publish(const Parcel& outline, const Buffer& message) {
   moved_bytes_ += bytes;
   const std::size_t size = message.size();
   const TransferWindow::Mark mark{env_.now(), in_flight_ += size};
-  env_.publish(stream_group(env_.here, offer_), message, false,
-               lifetime_.guard([this, outline, mark, size](const Problem& problem, std::uint64_t) {
+  env_.publish(stream_group(env_.here, offer_), message,
+               lifetime_.guard([this, outline, mark, size](const Problem& problem) {
                  in_flight_ -= size;
                  schedule_->on_published(outline, !problem, env_.now());
                  if (problem.is_final()) stop(problem);
@@ -431,9 +428,7 @@ void Sender::finish_if_settled() {
   const auto commands = [&](CommandState state) {
     return std::ranges::count(all, state, &ReceiverStatus::command);
   };
-  if (failed + complete < std::ssize(all) || commands(CommandState::running) != 0 ||
-      env_.now() < started_at_ + transfer_time_min)
-    return;
+  if (failed + complete < std::ssize(all) || commands(CommandState::running) != 0) return;
   if (failed != 0)
     return stop({errc::unconfirmed,
                  fmt::format("{} of {} receivers did not get the files", failed, all.size())});

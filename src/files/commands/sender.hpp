@@ -41,7 +41,7 @@ class Sender final : public Job {
   bool on_report(const Buffer& payload, const Respond& respond);
   bool on_fetch(const Buffer& payload, const Respond& respond);
   void announce();
-  void count_hosts();
+  void count_receivers();
   void remove_group(const std::string& group);
   void set_stage(Offer::Stage stage);
   void wake();
@@ -79,14 +79,13 @@ class Sender final : public Job {
   bool is_confirmed_ = false;
   bool creates_groups_ = false;
   std::size_t unanswered_ = 0;            // announcements, creations and deletions
-  std::optional<std::uint64_t> members_;  // peers with a receiver
+  std::optional<std::size_t> receivers_;  // that were running at the announcement
   MonoTime phase_ends_at_ = never;        // when the phase stops waiting for others
   std::uint64_t announced_ = 0;           // the number of the latest announcement
   std::uint64_t stored_ = 0;              // and of the latest one that has been acknowledged
   MonoTime listing_ends_at_{};            // A successful transfer waits for that until then.
   MonoTime catalog_due_at_ = never;
   MonoTime announce_at_ = never;
-  MonoTime started_at_{};
   MonoTime publish_after_{};
   MonoTime failing_since_ = never;  // of the calls that the transfer cannot start without
   std::uint64_t moved_bytes_ = 0;

@@ -121,8 +121,8 @@ void Withdrawal::tick() {
                                                 "'{}': see `canopy file status`",
                                                 options_.transfer)});
   named_.catalog.trim(env_.here.payload_bytes_max);
-  env_.publish(env_.here.group, Buffer::copy_of(named_.catalog.announcement({})), false,
-               lifetime_.guard([this](const Problem& problem, std::uint64_t) {
+  env_.publish(env_.here.group, Buffer::copy_of(named_.catalog.announcement({})),
+               lifetime_.guard([this](const Problem& problem) {
                  stop(problem ? about_group(env_, problem) : problem);
                }));
 }

@@ -117,15 +117,10 @@ class NodeEnv : public LoopEnv {
     }
   }
 
-  void publish(const std::string& group, Buffer payload, bool count_members,
-               OnPublished done) override {
-    node_.async_publish({group, here.creator}, payload_of(payload),
-                        {.ack = count_members ? Ack::members : Ack::root,
-                         .members_time = members_time,
-                         .token = token_},
-                        on_loop([done](const Problem& problem, const PublishResult& result) {
-                          done(problem, result.members_reached.value_or(0));
-                        }));
+  void publish(const std::string& group, Buffer payload, Done done) override {
+    node_.async_publish(
+        {group, here.creator}, payload_of(payload), {.token = token_},
+        on_loop([done](const Problem& problem, const PublishResult&) { done(problem); }));
   }
 
   void request(const std::string& group, Buffer payload, bool to_all, OnReplies done) override {
