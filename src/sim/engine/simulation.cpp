@@ -57,7 +57,8 @@ void Simulation::start_process(VirtualNode& node) {
   node.peer_ = config_.make_process
                    ? config_.make_process(node)
                    : std::make_unique<PlainProcess>(config_.overlay, node.self_, node, node);
-  for (const auto& [group, state] : node.disk_) node.peer_->scribe().restore(state);
+  if (!node.disk_) return;
+  for (const auto& [group, state] : *node.disk_) node.peer_->scribe().restore(state);
 }
 
 void Simulation::found(NodeIndex node) {

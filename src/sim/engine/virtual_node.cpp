@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/lazy.hpp"
 #include "sim/engine/simulation.hpp"
 
 namespace canopy::sim {
@@ -89,8 +90,12 @@ void VirtualNode::detached(const Id& group, boost::system::error_code reason) {
   for (Observer* observer : simulation_.observers_) observer->detached(index_, group, reason);
 }
 
+void VirtualNode::forget_state(const Id& group) {
+  if (disk_) disk_->erase(group);
+}
+
 void VirtualNode::keep_state(const wire::GroupState& state) {
-  disk_[state.group] = state;
+  get_or_make(disk_)[state.group] = state;
   peer_->scribe().written(state.group, state.epoch, state.version);
 }
 

@@ -53,7 +53,7 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   void detached(const Id& group, boost::system::error_code reason) override;
   // At once; what is on the disk is there after a crash.
   void keep_state(const wire::GroupState& state) override;
-  void forget_state(const Id& group) override { disk_.erase(group); }
+  void forget_state(const Id& group) override;
 
  private:
   friend class Simulation;
@@ -71,7 +71,7 @@ class VirtualNode final : public wire::Env, public scribe::Events {
   MonoTime uplink_scheduled_ = never;
   Random random_;
   VirtualClock clock_;
-  std::map<Id, wire::GroupState> disk_;  // SimulationConfig::disks
+  std::unique_ptr<std::map<Id, wire::GroupState>> disk_;  // with SimulationConfig::disks
   std::unique_ptr<Process> peer_;
   std::unique_ptr<std::deque<std::uint32_t>> inbox_;  // flights that came while hung
 };
