@@ -63,7 +63,9 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
     Call call;
     std::size_t bytes = 0;
   };
-  static constexpr std::size_t turn_calls_max = 256;
+  // The links are written between turns. With longer turns, a requester and its responder would
+  // pass all open requests back and forth as one batch, and only one of them would work at a time.
+  static constexpr std::size_t turn_calls_max = 32;
 
   Posted push(Call call, std::size_t bytes, bool bounded);
 
