@@ -27,13 +27,15 @@ struct Fleet : SimulatedRing {
     run_for(100ms);
   }
 
-  void start(int number, std::uint64_t count = 0) {
+  void start(int number, std::uint64_t count = 0, const std::string& name = {}) {
     Host& host = hosts[number];
     const auto note = [&host](const FileTransfer& transfer) {
       host.latest = transfer;
       host.gap_warnings += transfer.id.empty() ? 1 : 0;
     };
-    SimulatedProcess& process = host.process.emplace(*this, std::to_string(number));
+    if (!name.empty()) host.disk->label = std::to_string(number);
+    SimulatedProcess& process =
+        host.process.emplace(*this, name.empty() ? std::to_string(number) : name);
     process.job = std::make_unique<Receiver>(process, host.disk,
                                              ReceiveFilesOptions{"", count, 0, "", note, note});
   }
@@ -73,6 +75,27 @@ TEST(Distribution, ASendSucceedsOnlyOnceItsLastAnnouncementIsStored) {
     const bool is_listed = Catalog().read(fleet.last["g"].view()).offers(0).succeeded();
     EXPECT_EQ(is_listed, outage == 10s);
     EXPECT_EQ(sent.state, is_listed ? TransferState::complete : TransferState::failed);
+  }
+}
+
+TEST(Distribution, ASendEndsAsSoonAsEveryReceiverHasTheFiles) {
+  Fleet fleet(1);
+  fleet.one_way = 100us;
+  const MonoTime began = fleet.now;
+  EXPECT_EQ(fleet.finish(fleet.send({{"small", "text"}})).state, TransferState::complete);
+  // The simulated disk takes 30 ms for each step.
+  EXPECT_LE(fleet.now - began, 200ms);
+}
+
+TEST(Distribution, ASendWaitsForEachReceiverOfOneHost) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    Fleet fleet(0, seed);
+    fleet.one_way = 200ms;
+    for (int number = 0; number < 6; ++number) fleet.start(number, 0, "shared");
+    fleet.run_for(2s);
+    const FileSet files{{"small", "text"}};
+    EXPECT_EQ(fleet.finish(fleet.send(files)).receivers.size(), 6U) << seed;
+    for (const auto& [number, host] : fleet.hosts) EXPECT_EQ(host.disk->installed, files) << seed;
   }
 }
 

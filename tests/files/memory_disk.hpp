@@ -102,7 +102,7 @@ struct MemoryDestination final : Destination {
     FileSet& partial = disk.partials[listing.names_hash()];
   };
 
-  std::string identity() const override { return "memory"; }
+  std::string identity() const override { return label; }
   std::shared_ptr<Staging> stage(const StagingRequest& request) override {
     return std::make_shared<Area>(*this, request.manifest, request.skipped);
   }
@@ -147,6 +147,7 @@ struct MemoryDestination final : Destination {
   std::string difference;                   // what a comparison finds in an installed tree
   std::map<std::string, Version> versions;  // by content hash
   std::map<Marks, Names> marked;
+  std::string label = "memory";
   FileSet installed;
   std::map<std::string, FileSet> partials;
   std::map<std::string, Receipt> stored;

@@ -74,6 +74,22 @@ class LogMaintenance : public testing::Test, public wire::TaskEnv {
   Server server{host, [this](const Call&, const Finder::Found& found) { found(other_log); }};
 };
 
+TEST_F(LogMaintenance, AForwardingGatewayServesALogWhoseOwnerIsNotFound) {
+  const auto forward = [](const PeerDescriptor&, Call&&, const OnAnswer& done) {
+    Answer answer;
+    answer.set_detail("owner");
+    answer.set_store(7);
+    done(std::move(answer));
+  };
+  calls::Transport transport(*this, box.ref, host.is_stopping, link_lane_of, forward);
+  Finder finder(host, transport);
+  Location found;
+  finder.find({"g", "ann"}, [&](const Location& location) { found = location; });
+  run(200);
+  EXPECT_EQ(found.home.value_or(PeerDescriptor{}).id, peers().id(box.ref));
+  EXPECT_EQ(found.preferred_store, 7U);
+}
+
 TEST_F(LogMaintenance, AListingEndsWhenItIsFullOrLateAndTheNextOneContinues) {
   std::map<Id, std::string> names;
   while (names.size() < listed_groups_max + 200) {
