@@ -1,9 +1,10 @@
-"""The canopy command at one local daemon: its start, publish --lines, and join.
+"""The canopy command at one local daemon: its start, publish --lines, join, and file send.
 
-The start-up rows run one command after the other. The other rows publish lines from a file, and
-end when the subscriber, if there is one, has written them all.
+The start-up rows and small-file run one command after the other. The other rows publish lines from
+a file, and end when the subscriber, if there is one, has written them all.
 """
 
+import os
 import subprocess
 import time
 from argparse import ArgumentParser
@@ -18,6 +19,8 @@ from harness.process import Process
 from harness.waiting import wait_until
 
 STARTS = 100
+SMALL_FILE_SENDS = 20
+SMALL_FILE_BYTES = 10_000
 TIMEOUT_S = 300
 
 
@@ -58,6 +61,28 @@ def measure_start_up(daemon: Daemon, words: tuple[str, ...]) -> Figures:
     return {"per_s": STARTS / seconds, "each_ms": 1000 * seconds / STARTS}
 
 
+def measure_small_file(case: Case, daemon: Daemon) -> Figures:
+    source, into = case.folder / "settings", case.folder / "copies"
+    command = ["rsync", "-ac", "--fsync", str(source), f"{into}/"]
+    if case.system == "canopy":
+        case.cleanup.enter_context(Process(case.folder / "receive.log",
+                                           daemon.client("file", "receive", "g", "--into", into)))
+        command = daemon.client("file", "send", "g", source)
+
+    def timed_send() -> float:
+        source.write_bytes(os.urandom(SMALL_FILE_BYTES))
+        start = time.monotonic()
+        subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+        seconds = time.monotonic() - start
+        if (into / source.name).read_bytes() != source.read_bytes():
+            raise Failure("the copy differs from its source")
+        return seconds
+
+    timed_send()  # This one waits for the receiver to start.
+    each_s = sum(timed_send() for _ in range(SMALL_FILE_SENDS)) / SMALL_FILE_SENDS
+    return {"per_s": 1 / each_s, "each_ms": 1000 * each_s}
+
+
 def start_subscriber(case: Case, daemon: Daemon, stream: Stream, count: int) -> Process:
     command = daemon.client("join", "g", "--count", count, "--timeout", TIMEOUT_S,
                             *(stream.join or ()))
@@ -92,6 +117,8 @@ def measure(case: Case) -> Figures:
     daemon.wait_for_log("active in the ring")
     if case.row in START_UPS:
         return measure_start_up(daemon, START_UPS[case.row])
+    if case.row == "small-file":
+        return measure_small_file(case, daemon)
     return measure_stream(case, daemon, STREAMS[case.row])
 
 
@@ -102,5 +129,7 @@ def add_options(parser: ArgumentParser) -> None:
 BENCHMARK = Benchmark(
     __doc__,
     {row: f"{STARTS} runs of canopy {words[0]}" for row, words in START_UPS.items()}
-    | {row: stream.title for row, stream in STREAMS.items()},
-    measure, add_options, compared="per_s")
+    | {row: stream.title for row, stream in STREAMS.items()}
+    | {"small-file": "a new version of a 10 kB file to one receiver, beside rsync --fsync"},
+    measure, add_options, compared="per_s",
+    systems=lambda row: ["rsync", "canopy"] if row == "small-file" else ["canopy"])

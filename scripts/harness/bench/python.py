@@ -19,10 +19,11 @@ from harness.process import stop_with_parent
 
 LIBRARY = "../lib/libcanopy.so.1"  # relative to the programs
 PACKAGE = "../../../src/python"  # likewise; a baseline's library needs its own
+SUBSCRIPTIONS = {"messages": {"flow": "wait"}, "jobs": {"queue_group": "workers"}}
 # It ends at an empty message. A loss would raise.
 SUBSCRIBER = """
 with canopy.Node(**json.loads(sys.argv[1])) as node:
-    messages = node.subscribe("rate", flow="wait")
+    messages = node.subscribe("rate", **json.loads(sys.argv[2]))
     print(node.address, flush=True)
     count = 0
     for message in messages:
@@ -67,7 +68,7 @@ def measure(case: Case) -> Figures:
         daemon = case.cleanup.enter_context(Daemon("a", case.folder, case.programs))
         daemon.wait_for_log("control socket")
         client = {"control": str(daemon.control)}
-    subscriber = program(case, SUBSCRIBER, json.dumps(client))
+    subscriber = program(case, SUBSCRIBER, json.dumps(client), json.dumps(SUBSCRIPTIONS[case.row]))
     peer = {"join": line_of(subscriber.stdout)}
     publisher = program(case, PUBLISHER, json.dumps(client or peer), case.options.seconds)
     sent, start = json.loads(line_of(publisher.stdout))
@@ -79,6 +80,7 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--seconds", type=positive, default=2, help="time to publish for (2)")
 
 
-BENCHMARK = Benchmark(__doc__, {"messages": "64-byte messages"}, measure, add_options,
+BENCHMARK = Benchmark(__doc__, {"messages": "64-byte messages", "jobs": "a queue group of one"},
+                      measure, add_options,
                       systems=lambda row: ["peers", "clients"], programs=["canopyd", LIBRARY],
                       compared="messages_per_s")

@@ -23,7 +23,8 @@ from harness.errors import Failure
 TIMEOUT_S = 60
 BURST_MESSAGES = 20_000
 PAYLOAD_BYTES = 100
-SUBSCRIBERS = 50
+SUBSCRIBERS = {"fan-out": 50, "publish": 1}
+SYSTEMS = {"fan-out": ["nats", "canopy", "own-names"], "publish": ["nats", "canopy"]}
 NATS_WEBSOCKET = 'websocket { host: "127.0.0.1", port: -1, no_tls: true }'
 UPGRADE = ("Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
            "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n")
@@ -114,8 +115,8 @@ def fan_out(clients: list[socket.socket], encode: Callable[[bytes], bytes], burs
 
 
 def canopy_fan_out(case: Case) -> Figures:
-    port, bursts = start_canopy(case), case.options.bursts
-    clients = [get(case, port, "/v1/ws", UPGRADE, b"\r\n\r\n") for _ in range(SUBSCRIBERS + 1)]
+    port, bursts, subscribers = start_canopy(case), case.options.bursts, SUBSCRIBERS[case.row]
+    clients = [get(case, port, "/v1/ws", UPGRADE, b"\r\n\r\n") for _ in range(subscribers + 1)]
     for number, client in enumerate(clients[1:]):
         name = number if case.system == "own-names" else 0
         exchange(client, frame(b'{"op":"subscribe","group":"bench","subscription":"%d"}' % name),
@@ -123,12 +124,12 @@ def canopy_fan_out(case: Case) -> Figures:
     rate = fan_out(clients, lambda data: frame(b'{"op":"publish","group":"bench"}\n' + data),
                    bursts)
     delivered = metric(port, "http_messages_delivered_total")
-    return {"deliveries_per_s": rate, "lost": bursts * BURST_MESSAGES * SUBSCRIBERS - delivered}
+    return {"deliveries_per_s": rate, "lost": bursts * BURST_MESSAGES * subscribers - delivered}
 
 
 def nats_fan_out(case: Case) -> Figures:
     port = case.cleanup.enter_context(Nats(case.folder, NATS_WEBSOCKET)).port("websocket clients")
-    clients = [get(case, port, "/", UPGRADE, b"INFO") for _ in range(SUBSCRIBERS + 1)]
+    clients = [get(case, port, "/", UPGRADE, b"INFO") for _ in range(SUBSCRIBERS[case.row] + 1)]
     for client in clients:
         subscribe = b"" if client is clients[0] else b"SUB bench 1\r\n"
         exchange(client, frame(b'CONNECT {"verbose":false}\r\n%bPING\r\n' % subscribe), b"PONG")
@@ -138,7 +139,7 @@ def nats_fan_out(case: Case) -> Figures:
 
 
 def measure(case: Case) -> Figures:
-    if case.row != "fan-out":
+    if case.row not in SUBSCRIBERS:
         return idle_streams(case)
     return nats_fan_out(case) if case.system == "nats" else canopy_fan_out(case)
 
@@ -149,7 +150,8 @@ def add_options(parser: ArgumentParser) -> None:
 
 
 BENCHMARK = Benchmark(
-    __doc__, {"fan-out": f"{SUBSCRIBERS} subscribers", "idle": "idle event streams of one group",
+    __doc__, {"fan-out": "50 subscribers", "publish": "one subscriber",
+              "idle": "idle event streams of one group",
               "idle-groups": "idle event streams of one group each"},
     measure, add_options, compared="deliveries_per_s",
-    systems=lambda row: ["nats", "canopy", "own-names"] if row == "fan-out" else ["canopy"])
+    systems=lambda row: SYSTEMS.get(row, ["canopy"]))

@@ -107,7 +107,7 @@ class Command(unittest.TestCase):
     def test_tiny_runs(self):
         for command, figure in {
             "clients --rows https --clients 20": "subscribed_kib",
-            "command --rows join-pipe --megabytes 1": "per_s",
+            "command --rows join-pipe,small-file --systems canopy --megabytes 1": "per_s",
             "copies --groups 100 --seconds 6": "repair_s",
             "durable --systems canopy --megabytes 1": "replay_per_s",
             "migration --messages 1000": "second.seconds",
@@ -118,7 +118,7 @@ class Command(unittest.TestCase):
             "sizing --rows steady --megabytes 1 --minutes 0.02": "database_max_mb",
             "topics --rows raw,envelopes --seconds 0.02": "deliveries_per_s",
             "values --rows updates --systems command --updates 100": "per_s",
-            "websocket --rows fan-out --systems canopy --bursts 1": "deliveries_per_s",
+            "websocket --rows fan-out,publish --systems canopy --bursts 1": "deliveries_per_s",
         }.items():
             with self.subTest(command):
                 self.assertGreater(min(run[figure] for run in bench(command)), 0)
