@@ -59,11 +59,15 @@ class Subscriptions(unittest.TestCase):
         self.assertLessEqual(row["messages_per_peer"], 2500)
 
     def test_overloaded_peers_send_hardly_more_bytes(self):
-        usual, overloaded = (self.measure("agents", "--message-cost", cost, sizes=SIZES[1:])[0]
-                             for cost in ("0", "2200" if FULL else "4000"))
-        self.assertGreater(overloaded["ready_seconds"], 10 * usual["ready_seconds"])
-        self.assertLessEqual(overloaded["bytes_added_per_peer"],
-                             1.3 * usual["bytes_added_per_peer"])
+        # The seeds differ in how many children the root of the table's tree has.
+        for seed in "3", "5":
+            with self.subTest(seed=seed):
+                usual, overloaded = (
+                    self.measure("agents", "--seed", seed, "--message-cost", cost,
+                                 sizes=SIZES[1:])[0] for cost in ("0", "2500" if FULL else "4000"))
+                self.assertGreater(overloaded["ready_seconds"], 10 * usual["ready_seconds"])
+                self.assertLessEqual(overloaded["bytes_added_per_peer"],
+                                     1.3 * usual["bytes_added_per_peer"])
 
     def test_wrong_usage_is_explained(self):
         for options, text in [(["--peers", "1"], "--peers"), (["--peers", "50,"], "--peers"),

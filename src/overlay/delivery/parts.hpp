@@ -172,6 +172,7 @@ class Parts {
     rounds_.unreachable(peer);
   }
   void tick();
+  void after_input() { replicator_.refresh_after_pause(); }
 
   void add_counters(const CounterSink& add) const;
 

@@ -1,7 +1,8 @@
 // Spaces the batches that a peer sends, so that changes share them under load.
 //
-// A few batches may leave at once after a quiet time, and then one in each interval. Each batch
-// that is still outstanding adds an interval, so a slow ring gets fewer and larger ones.
+// A few batches may leave at once after a quiet time, and then one in each interval. While
+// batches are outstanding, the caller asks for longer pauses, so a slow ring gets fewer and larger
+// ones.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +13,10 @@ namespace canopy::interest {
 
 class Pace {
  public:
-  // Returns the earliest time at which the next batch may leave.
-  MonoTime next(Duration interval, std::size_t outstanding) const noexcept {
-    return std::max(sent_at_ + interval * static_cast<Duration::rep>(outstanding),
+  // Returns the earliest time at which the next batch may leave, which is at least this many
+  // intervals after the previous one.
+  MonoTime next(Duration interval, std::size_t intervals) const noexcept {
+    return std::max(sent_at_ + interval * static_cast<Duration::rep>(intervals),
                     paid_until_ - burst * interval);
   }
   void note_sent(MonoTime now, Duration interval) noexcept {

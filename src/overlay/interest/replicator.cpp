@@ -61,15 +61,19 @@ void Replicator::when_loaded(std::function<void()> task) {
   }
 }
 
-// A tick that is more than half a heartbeat late shows that this process has been paused.
+// This process has been paused if a tick was due, but it has handled nothing for half a heartbeat.
+// A tick that only waits behind messages does not count. The changes that a fetch would bring are
+// among those messages, so it would just lengthen the backlog.
 void Replicator::refresh_after_pause() {
-  if (awake_at_ != never && !departed_ && host_.env.now() > awake_at_ + host_.heartbeat() / 2) {
-    awake_at_ = never;
-    refresh_until_ =
-        host_.env.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
-    fetches_ = 0;
-    fetch_table();
-  }
+  if (awake_at_ == never || departed_) return;
+  const MonoTime now = host_.env.now();
+  const MonoTime awake_at = std::max(awake_at_, std::exchange(active_at_, now));
+  if (now <= awake_at + host_.heartbeat() / 2) return;
+  awake_at_ = never;
+  refresh_until_ =
+      host_.env.wake_after(host_.heartbeat() + 2 * host_.pastry.round_trips().for_answer());
+  fetches_ = 0;
+  fetch_table();
 }
 
 bool Replicator::is_loading() {

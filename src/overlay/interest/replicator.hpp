@@ -39,6 +39,8 @@ class Replicator {
   // because routes would otherwise bypass a group that was created meanwhile. This call may start
   // the fetch that ends that wait.
   bool is_loading();
+  // Call it after each input of the peer.
+  void refresh_after_pause();
   // Whether it has a neighbour's table and records of created names, or has found no neighbour.
   bool is_loaded() const noexcept { return loaded_; }
   void depart();
@@ -62,7 +64,6 @@ class Replicator {
   void apply_serialized(std::string_view bytes);
   void on_round(const wire::MessageId& id, const pb::Round& round);
   void compare_with_parent();
-  void refresh_after_pause();
   void fetch_table();
   Duration fetch_pause() const;
   bool is_awaited_root() const;
@@ -98,6 +99,7 @@ class Replicator {
 
   // While the table has routes of single names, a tick is due then. Its delay reveals a pause.
   MonoTime awake_at_ = never;
+  MonoTime active_at_ = {};         // The peer handled its latest input then.
   MonoTime refresh_until_ = never;  // After a pause, publishes wait for a fetch until then.
   MonoTime join_at_ = never;
   MonoTime fetch_at_ = never;

@@ -124,7 +124,10 @@ void Rounds::flush() {
   while (!waiting_.empty()) {
     const PeerRef ancestor = choose_ancestor(waiting_.front());
     const Duration interval = slowness() * host_.round_interval() / (ancestor ? hops_per_round : 1);
-    const MonoTime next = pace_.next(interval, ancestor ? untaken() : running_.size());
+    // A root can start rounds much faster than it can process their acknowledgements, so the pause
+    // must grow faster than the number of those that are outstanding.
+    const std::size_t outstanding = ancestor ? untaken() : running_.size();
+    const MonoTime next = pace_.next(interval, outstanding * outstanding);
     // Signs of life alone start no round, so they need not wait for the pace.
     const bool stays_here = !ancestor && waiting_.front().has_only_signs();
     if (next > host_.env.now() && !departed_ && !stays_here) {
@@ -243,7 +246,7 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters,
   const MonoTime started_at = host_.env.now();
   const std::uint64_t number = ++last_number_;
   running_[number] = std::move(waiters);
-  const Duration within = (is_request ? 2 : 1) * slowness() *
+  const Duration within = (is_request ? 2 : 1) * std::min(slowness(), overload_slowness) *
                           (host_.heartbeat() + host_.pastry.round_trips().for_answer());
   // Overload may show only after the start. A second try with more time then costs less than the
   // reminders of all owners would.
@@ -316,12 +319,14 @@ void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
   if (result == pb::Outcome::FAILED && from != sent.to) return;
   if (result == pb::Outcome::FAILED) fail(sent.batch);
   if (result == pb::Outcome::TAKEN) sent.to = from;
-  // A late outcome shows overload only if it is complete, because a round that has waited for a
-  // hung peer is incomplete.
-  const MonoTime sent_at = sent.extend_until - outcome_wait_max * host_.heartbeat();
-  if (result == pb::Outcome::COMPLETE && sent.extend_until != MonoTime{} &&
-      host_.env.now() > sent_at + 2 * host_.heartbeat())
-    note_slow();
+  if (sent.extend_until != MonoTime{}) {
+    const MonoTime sent_at = sent.extend_until - outcome_wait_max * host_.heartbeat();
+    const Duration took = host_.env.now() - sent_at;
+    if (result == pb::Outcome::TAKEN) host_.pastry.note_answer_time(from, took);
+    // A late outcome shows overload only if it is complete, because a round that has waited for a
+    // hung peer is incomplete.
+    if (result == pb::Outcome::COMPLETE && took > 2 * host_.heartbeat()) note_slow();
+  }
   Waiters finished;
   if (result == pb::Outcome::COMPLETE || result == pb::Outcome::INCOMPLETE)
     finished.swap(outcome.is_answer() ? sent.batch.answered : sent.batch.confirmed);
@@ -339,7 +344,9 @@ void Rounds::note_slow() {
 }
 
 int Rounds::slowness() const {
-  return host_.env.now() < slow_until_ || host_.pastry.is_overloaded() ? overload_slowness : 1;
+  if (host_.env.now() >= slow_until_ && !host_.pastry.is_overloaded()) return 1;
+  const auto half_heartbeats = 2 * host_.pastry.queueing_delay() / host_.heartbeat();
+  return overload_slowness * (1 + static_cast<int>(half_heartbeats));
 }
 
 void Rounds::avoid(PeerRef peer) {

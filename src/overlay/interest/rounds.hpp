@@ -47,7 +47,7 @@ class Rounds {
   void tick();
 
   // The factor by which waits are lengthened. It is 1 unless late answers have shown the ring to be
-  // overloaded. A hung peer never answers, so it does not count.
+  // overloaded, and grows with the queues there. A hung peer never answers, so it does not count.
   int slowness() const;
   std::uint64_t started() const noexcept { return started_; }
   std::uint64_t incomplete() const noexcept { return incomplete_; }

@@ -94,6 +94,7 @@ std::optional<Duration> HopAcks::acked(PeerRef from, std::uint32_t hop_id) {
     return std::nullopt;
   }
   const Pending& pending = at->second;
+  state_.note_answer_time(from, state_.now() - pending.begun);
   std::optional<Duration> round_trip;
   if (pending.tries == 1) round_trip = state_.now() - pending.sent;
   room_.give_back(wire::size_estimate(*pending.message.body));

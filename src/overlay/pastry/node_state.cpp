@@ -9,6 +9,7 @@ namespace canopy::pastry {
 
 namespace {
 
+constexpr int late_trips = 4;  // enough for a new connection, or for a lost packet
 // Peers measured but in none of the sets whose distance stays known, so that
 // the next mention of them costs no probe.
 constexpr std::size_t spare_records = 32;
@@ -24,12 +25,11 @@ Duration quarantine_of(const Config& config) {
 
 // Whether the length of the path cannot explain the time that an answer took.
 bool is_late_answer(const NodeState& state, PeerRef peer, Duration took) {
-  constexpr int trips_max = 4;  // enough for a new connection, or for a lost packet
   const Duration excess = took - state.config.hop_ack_timeout_min;
   if (excess <= 0s) return false;
   const Duration path = state.proximity.round_trip(peer) ? Duration(state.proximity.distance(peer))
                                                          : state.env.link_status(peer).round_trip;
-  return path > 0s && excess > trips_max * path;
+  return path > 0s && excess > late_trips * path;
 }
 
 }  // namespace
@@ -147,8 +147,20 @@ bool NodeState::is_overloaded() const {
   return overload.is_overloaded(now()) && (leaves.full() || knows_beyond_leaves());
 }
 
+Duration NodeState::queueing_delay() const {
+  const Duration delay = overload.queueing_delay(now());
+  return delay != 0s && is_overloaded() ? delay : 0s;
+}
+
+// Unlike the peer's measured distance, the link's round trip does not grow with its queue.
+void NodeState::note_answer_time(PeerRef peer, Duration took) {
+  if (took <= config.hop_ack_timeout_min) return;
+  overload.note_delay(took - late_trips * env.link_status(peer).round_trip, now());
+}
+
 void NodeState::measured(PeerRef peer, Duration round_trip) {
   if (is_late_answer(*this, peer, round_trip)) overload.note_late_answer(peer, now());
+  note_answer_time(peer, round_trip);
   // The first samples include the time to connect, and the average would take long to forget them.
   const Duration before = proximity.round_trip(peer).value_or(0s);
   if (std::min(before, config.round_trip_max) > RoundTrips::covered && round_trip < before / 2)

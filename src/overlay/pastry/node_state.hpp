@@ -48,6 +48,9 @@ struct NodeState {
 
   // Whether answers or timers have been late just now, in a ring that is larger than the leaf set.
   bool is_overloaded() const;
+  Duration queueing_delay() const;
+  // An answer has come this long after the first copy of its question.
+  void note_answer_time(PeerRef peer, Duration took);
 
   // Whether any of the sets holds the peer.
   bool holds(PeerRef peer) const;

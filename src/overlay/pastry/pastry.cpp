@@ -183,6 +183,8 @@ void Pastry::met(PeerRef peer) {
 
 bool Pastry::is_overloaded() const { return state_.is_overloaded(); }
 
+Duration Pastry::queueing_delay() const { return state_.queueing_delay(); }
+
 bool Pastry::is_only_slow(PeerRef peer) const {
   return suspected(peer) ? parts_.prober.is_only_slow(peer) : is_overloaded();
 }
@@ -230,11 +232,11 @@ void Pastry::forget(PeerRef peer) {
 
 void Pastry::tick() {
   const MonoTime now = state_.now();
+  if (wake_ != never) state_.overload.note_delay(now - wake_, now);
   if (wake_ != never && state_.health.woke(now - wake_, state_.config, now))
     state_.overload.note_overload(now);
   const Turn turn(*this);
   wake_ = never;
-  last_late_turn_ = never;
   // Messages that were in flight at the departure are still retried.
   if (state_.has_left) return parts_.forwarder.retry_overdue();
   for (const PeerRef peer : parts_.prober.expire()) {
@@ -284,16 +286,15 @@ MonoTime Pastry::deadline() {
 // answers unread: it asks again before it blames anybody, and tells those who
 // may have given it up that it is back.
 //
-// While the late timer waits behind messages, only a pause between two of them is a further stall.
-// Otherwise a backlog would repeat all probes twice a second, and their answers would lengthen it.
+// A timer that only waits behind messages is no stall. The answers that came in time are among
+// them, and asking again would lengthen the backlog.
 void Pastry::notice_stall() {
   const Config& config = state_.config;
   const MonoTime now = state_.now();
-  const MonoTime since = last_late_turn_ == never ? wake_ : std::exchange(last_late_turn_, now);
+  const MonoTime since = std::max(wake_, std::exchange(last_turn_, now));
   if (since == never || now <= since + config.probe_timeout) return;
   const Duration slept = now - since;
   wake_ = now;
-  last_late_turn_ = now;
   ++state_.counters.stalls;
   const bool acts = state_.maintains();
   const bool lapsed = acts && parts_.leases.start_over();  // before anything is sent again
@@ -306,6 +307,8 @@ void Pastry::notice_stall() {
 }
 
 void Pastry::settle() {
+  // A queue delays answers as distance does, so all waits for the ring allow for it.
+  state_.round_trips.note(state_.queueing_delay());
   parts_.inspections.remove_finished();
   if (!state_.has_left) {
     if (parts_.membership.take_failure_to_announce()) parts_.membership.probe_all_leaves();

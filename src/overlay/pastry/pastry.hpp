@@ -100,6 +100,10 @@ class Pastry {
   }
   // Answers or timers have been late just now, so repeating a request would probably only add load.
   bool is_overloaded() const;
+  // How long messages wait at the busiest peers during a lasting overload, and otherwise zero.
+  Duration queueing_delay() const;
+  // The peer has taken this long for an answer that it gives at once.
+  void note_answer_time(PeerRef peer, Duration took) { state_.note_answer_time(peer, took); }
   // Whether overload explains the peer's silence. If it has failed after all, probes will evict it.
   bool is_only_slow(PeerRef peer) const;
   // Whether what is for the peer goes by way of another, as this node does not reach it.
@@ -165,10 +169,10 @@ class Pastry {
 
   NodeState state_;
   Parts parts_;
-  unsigned depth_ = 0;               // of calls within calls
-  bool waits_ended_ = false;         // held messages may be delivered now
-  MonoTime wake_ = never;            // what Env was asked for last
-  MonoTime last_late_turn_ = never;  // Set from a stall until the next tick().
+  unsigned depth_ = 0;        // of calls within calls
+  bool waits_ended_ = false;  // held messages may be delivered now
+  MonoTime wake_ = never;     // what Env was asked for last
+  MonoTime last_turn_{};
 };
 
 }  // namespace canopy::pastry

@@ -101,7 +101,7 @@ TEST(Pastry, InactiveNodesAloneFormNoIsland) {
   EXPECT_FALSE(a.seen.stalls.empty());
 }
 
-TEST(Pastry, ATimerThatWaitsBehindABacklogIsOneStall) {
+TEST(Pastry, ATimerThatWaitsBehindABacklogIsNoStall) {
   TestNetwork network{Config{}};
   network.grow(5);
   TestNode& busy = *network.ring().front();
@@ -110,11 +110,11 @@ TEST(Pastry, ATimerThatWaitsBehindABacklogIsOneStall) {
     network.run_for(100ms);
     busy.pastry->look_at_clock();
   }
-  EXPECT_EQ(busy.pastry->counters().stalls, 1U);
+  EXPECT_EQ(busy.pastry->counters().stalls, 0U);
 
   network.run_for(1s);
   busy.pastry->look_at_clock();
-  EXPECT_EQ(busy.pastry->counters().stalls, 2U) << "a pause within the backlog is another one";
+  EXPECT_EQ(busy.pastry->counters().stalls, 1U) << "a pause within the backlog is one";
 }
 
 TEST(Pastry, JoinsSurviveTenPercentLoss) {

@@ -38,6 +38,7 @@ void Repair::tick() {
       // Either its heartbeat waits behind other data, or it has dropped this node. In the second
       // case, it answers a heartbeat with the list of the groups that it still forwards.
       send_heartbeat(peer);
+      if (core_.pastry.queueing_delay() != Duration::zero()) core_.pastry.suspect(peer);
       continue;
     }
     tree_.parent_lost(peer, Tree::Loss::silent,
@@ -92,7 +93,14 @@ std::vector<Id> Repair::groups_below(PeerRef parent) const {
 // Pastry replaces a root only when its neighbours have found it dead. They
 // start to look into it when a message for it finds no answer, so one is sent
 // ahead of the JOIN that will be needed.
+//
+// During a lasting overload, a parent's heartbeats are always late, and the questions of all its
+// children would keep it overloaded. It is then probed only once it counts as silent.
 void Repair::doubt(PeerRef parent) {
+  if (core_.pastry.queueing_delay() != Duration::zero()) {
+    table_.neighbors.wait_longer(parent, core_.pastry.round_trips().for_answer());
+    return;
+  }
   table_.neighbors.wait_longer(parent, core_.pastry.round_trips().for_answer(parent));
   core_.pastry.suspect(parent);
   for (const auto& [id, group] : table_.groups) {
