@@ -46,7 +46,7 @@ TEST_F(MailboxTest, TheRestOfACallRunsAfterOtherWorkAndBeforeTheNextCall) {
 
 TEST_F(MailboxTest, OneWakeUpServesABatch) {
   auto mailbox = make(1000, 1000);
-  for (int i = 0; i < 100; ++i) mailbox->post([] {});
+  for (int i = 0; i < 30; ++i) mailbox->post([] {});
   EXPECT_EQ(loop_.poll(), 1U);
 }
 

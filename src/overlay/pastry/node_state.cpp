@@ -154,8 +154,8 @@ Duration NodeState::queueing_delay() const {
 
 // Unlike the peer's measured distance, the link's round trip does not grow with its queue.
 void NodeState::note_answer_time(PeerRef peer, Duration took) {
-  if (took <= config.hop_ack_timeout_min) return;
-  overload.note_delay(took - late_trips * env.link_status(peer).round_trip, now());
+  if (took > config.hop_ack_timeout_min) took -= late_trips * env.link_status(peer).round_trip;
+  overload.note_delay(peer, took, now());
 }
 
 void NodeState::measured(PeerRef peer, Duration round_trip) {

@@ -28,40 +28,48 @@ class OverloadSense {
     return now < until_ || queueing_delay(now) != Duration::zero();
   }
 
-  // An answer or a timer has come this late.
-  void note_delay(Duration delay, MonoTime now) noexcept {
-    if (delay < delay_min) return;
-    if (now > delayed_at_ + duration && queueing_delay(now) == Duration::zero()) {
-      delayed_since_ = now;
-      delay_ = {};
-    }
-    delayed_at_ = now;
-    delay_ = std::clamp(delay, delay_, delay_max);
+  // An answer has come this late. For a timer, `from` is this node.
+  //
+  // A pause or an outage delays answers too, but the next question is then answered at once. A peer
+  // has a queue only if that answer is late as well.
+  void note_delay(PeerRef from, Duration delay, MonoTime now) {
+    const bool is_late = delay >= delay_min;
+    const MonoTime asked_at = now - delay;
+    delayed_.remove_if([=](const auto& one) {
+      return (one.first == from && !is_late) || one.second + duration < now;
+    });
+    if (!is_late) return;
+    const auto earlier = std::ranges::find(delayed_, from, &Answer::first);
+    const bool is_late_again = earlier != delayed_.end() && earlier->second <= asked_at;
+    if (earlier == delayed_.end()) delayed_.emplace_front(from, now);
+    const Duration known = queueing_delay(now);
+    if (!is_late_again && known == Duration::zero()) return;
+    queueing_delay_ = std::clamp(delay, known, delay_max);
+    queued_until_ = now + delays_remembered * queueing_delay_;
   }
-  // The longest of the delays, if they have lasted, and otherwise zero. A pause or an outage delays
-  // many answers too, but they all come at its end. The result outlasts the delays, because peers
-  // that wait longer ask less, and so see fewer of them.
+  // The longest delay since a peer was found to have a queue, or zero. It outlasts the delays,
+  // because peers that wait longer ask less, and so see fewer of them.
   Duration queueing_delay(MonoTime now) const noexcept {
-    const bool has_lasted = delayed_at_ >= delayed_since_ + lasting_time_min;
-    return has_lasted && now < delayed_at_ + delays_remembered * delay_ ? delay_ : Duration::zero();
+    return now < queued_until_ ? queueing_delay_ : Duration::zero();
   }
 
  private:
+  using Answer = std::pair<PeerRef, MonoTime>;
+
   static constexpr int late_peers_min = 3;
   static constexpr Duration window = std::chrono::seconds(2);
   static constexpr Duration duration = std::chrono::seconds(8);
   static constexpr Duration delay_min = std::chrono::milliseconds(500);
   static constexpr Duration delay_max = std::chrono::seconds(2);
-  static constexpr Duration lasting_time_min = std::chrono::seconds(3);
   static constexpr int delays_remembered = 15;
 
   // The latest late answer of each peer. The handles are only compared, and never looked up.
-  std::forward_list<std::pair<PeerRef, MonoTime>> late_;
+  std::forward_list<Answer> late_;
   MonoTime until_ = MonoTime::min();
-  // The first and the latest delay of the current series, and the longest one.
-  MonoTime delayed_since_ = MonoTime::min();
-  MonoTime delayed_at_ = MonoTime::min();
-  Duration delay_{};
+  // The first answer of each peer that was late by `delay_min`, unless a prompt one has followed.
+  std::forward_list<Answer> delayed_;
+  Duration queueing_delay_{};
+  MonoTime queued_until_ = MonoTime::min();
 };
 
 }  // namespace canopy::pastry

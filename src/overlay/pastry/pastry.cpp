@@ -232,7 +232,7 @@ void Pastry::forget(PeerRef peer) {
 
 void Pastry::tick() {
   const MonoTime now = state_.now();
-  if (wake_ != never) state_.overload.note_delay(now - wake_, now);
+  if (wake_ != never) state_.overload.note_delay(state_.self, now - wake_, now);
   if (wake_ != never && state_.health.woke(now - wake_, state_.config, now))
     state_.overload.note_overload(now);
   const Turn turn(*this);

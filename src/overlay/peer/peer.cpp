@@ -175,7 +175,7 @@ void Peer::unreachable(PeerRef other) {
 }
 
 void Peer::after_input() {
-  interest_.after_input();
+  if (state_ != NodeState::stopped) interest_.after_input();
   scribe().flush();
   if (state_ == NodeState::joining && pastry().active()) {
     state_ = NodeState::active;
