@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "overlay/durable/calls.hpp"
 #include "overlay/durable/inventory.hpp"
 #include "overlay/durable/rivals.hpp"
 #include "overlay/scribe/mini_net.hpp"
