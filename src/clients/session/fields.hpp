@@ -59,6 +59,7 @@ class Fields {
   // Refuses any field that has not been asked for.
   void refuse_unknown() const;
   [[noreturn]] void refuse(std::string_view name, std::string_view problem) const;
+  // `name` is not escaped, so it must not come from the client.
   std::string path_of(std::string_view name) const;
 
  private:
