@@ -170,11 +170,15 @@ void Sender::announce() {
 
 // Each running receiver answers an empty request to the status group at once.
 void Sender::count_receivers() {
-  const auto done = [this, sent = env_.now()](const Problem&, const std::vector<Buffer>& replies) {
+  const auto done = [this, sent = env_.now()](const Problem& problem,
+                                              const std::vector<Buffer>& replies) {
     if (phase_ == Phase::gathering)
       phase_ends_at_ =
           env_.now() + gathering_time + std::min<Duration>(3 * (env_.now() - sent), 2s);
-    receivers_ = replies.size();
+    // After an incomplete count, no number of reports shows that all receivers are there.
+    const bool is_complete =
+        !problem || problem.code == errc::no_member || problem.code == errc::no_such_group;
+    receivers_ = is_complete ? replies.size() : SIZE_MAX;
     wake();
   };
   env_.request(status_group(env_.here), {}, true, lifetime_.guard(done));
