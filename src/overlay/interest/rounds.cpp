@@ -148,7 +148,7 @@ void Rounds::flush() {
       const MonoTime deadline = host_.env.now() + heartbeats * host_.heartbeat() +
                                 3 * host_.pastry.round_trips().for_answer();
       ++last_number_;
-      submitted_[last_number_] = {std::move(batch), ancestor, deadline,
+      submitted_[last_number_] = {std::move(batch), ancestor, ancestor, deadline,
                                   host_.env.now() + outcome_wait_max * host_.heartbeat()};
       send_up(last_number_);
     }
@@ -322,7 +322,8 @@ void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
   if (sent.extend_until != MonoTime{}) {
     const MonoTime sent_at = sent.extend_until - outcome_wait_max * host_.heartbeat();
     const Duration took = host_.env.now() - sent_at;
-    if (result == pb::Outcome::TAKEN) host_.pastry.note_answer_time(from, took);
+    if (result == pb::Outcome::TAKEN && from == sent.first_to)
+      host_.pastry.note_answer_time(from, took);
     // A late outcome shows overload only if it is complete, because a round that has waited for a
     // hung peer is incomplete.
     if (result == pb::Outcome::COMPLETE && took > 2 * host_.heartbeat()) note_slow();

@@ -80,6 +80,7 @@ class Rounds {
   struct Submitted {
     Batch batch;
     PeerRef to;
+    PeerRef first_to;           // The first copy went there.
     MonoTime deadline;          // The batch fails if its outcomes have not come by then.
     MonoTime extend_until;      // Until then, the deadline is extended while `to` is an ancestor.
     MonoTime retry_at = never;  // It is `never` once an ancestor has taken the batch.

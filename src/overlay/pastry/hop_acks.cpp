@@ -75,7 +75,7 @@ void HopAcks::await(PeerRef to, PeerRef from, wire::Routed& message, MonoTime be
   if (++last_hop_id_ == 0) ++last_hop_id_;
   message.hop_id = last_hop_id_;
   const MonoTime now = state_.now();
-  keep({to, from, 1, begun, now, now + timeout(to, 1), message});
+  keep({to, from, 1, begun, now, now, now + timeout(to, 1), message});
 }
 
 void HopAcks::add_again(Pending pending) {
@@ -94,7 +94,7 @@ std::optional<Duration> HopAcks::acked(PeerRef from, std::uint32_t hop_id) {
     return std::nullopt;
   }
   const Pending& pending = at->second;
-  state_.note_answer_time(from, state_.now() - pending.begun);
+  state_.note_answer_time(from, state_.now() - pending.first_sent);
   std::optional<Duration> round_trip;
   if (pending.tries == 1) round_trip = state_.now() - pending.sent;
   room_.give_back(wire::size_estimate(*pending.message.body));
@@ -136,6 +136,7 @@ void HopAcks::start_over() {
   deadline_ = never;
   for (auto& [hop_id, pending] : pending_) {
     pending.begun = state_.now();
+    pending.first_sent = state_.now();
     pending.deadline = state_.now() + timeout(pending.to, pending.tries);
     deadline_ = std::min(deadline_, pending.deadline);
   }

@@ -26,6 +26,7 @@ class HopAcks {
     PeerRef from;            // whom the message came from; empty where it started
     std::uint8_t tries = 1;  // of this hop
     MonoTime begun;          // when this node tried for the first time
+    MonoTime first_sent;     // to this hop
     MonoTime sent;
     MonoTime deadline;
     wire::Routed message;               // with its hop_id

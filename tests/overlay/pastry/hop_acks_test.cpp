@@ -99,6 +99,23 @@ TEST_F(HopAcksTest, AnotherWayStartsWithAShortTimeoutButIsNoNewMessage) {
   EXPECT_EQ(acks.take_overdue()[0].begun, begun);
 }
 
+TEST_F(HopAcksTest, TheWaitForAHungHopIsNotTheNextOnesDelay) {
+  for (const PeerRef answering : {other, hop}) {
+    for (int message = 0; message < 2; ++message) {
+      add(hop);
+      env.time += 1s;
+      HopAcks::Pending pending = std::move(acks.take(hop)[0]);
+      if (answering == hop) {
+        acks.add_again(pending);
+      } else {
+        acks.add_elsewhere(other, pending);
+      }
+      acks.acked(answering, pending.message.hop_id);
+    }
+    EXPECT_EQ(state.overload.queueing_delay(env.time), answering == hop ? 1s : 0s);
+  }
+}
+
 TEST_F(HopAcksTest, ALateAckSlowsTheRetriesOfABurstOnly) {
   state.proximity.sample(hop, 40ms, env.time);
   state.proximity.sample(other, 40ms, env.time);
