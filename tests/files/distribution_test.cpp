@@ -99,6 +99,20 @@ TEST(Distribution, ASendWaitsForEachReceiverOfOneHost) {
   }
 }
 
+TEST(Distribution, ASendWaitsForLateReceiversIfCountingThemFails) {
+  Fleet fleet(1);
+  fleet.request_time_max = 0s;
+  const FileSet files{{"small", "text"}};
+  const SimulatedProcess& sender = fleet.send(files);
+  fleet.run_for(100ms);
+  fleet.request_time_max = Duration::max();
+  fleet.run_for(700ms);
+  EXPECT_EQ(fleet.hosts[0].latest.done_bytes, 0U);
+  fleet.start(1);
+  EXPECT_EQ(fleet.finish(sender).receivers.size(), 2U);
+  EXPECT_EQ(fleet.hosts[1].disk->installed, files);
+}
+
 TEST(Distribution, AllReceiversShareOneCopy) {
   Fleet fleet(100);
   fleet.one_way = 100ms;

@@ -74,6 +74,27 @@ TEST_F(TableUpkeep, AnOwnerThatOnlyOnePeerRemembersExpires) {
   EXPECT_TRUE(has(deaf, "a.>"));
 }
 
+TEST_F(TableUpkeep, APeerFetchesTheTableAfterAPauseButNotBehindABacklog) {
+  TablePeer& busy = *leaves.at(0);
+  leaves.at(1)->peer.add_filter({{"a", "ann"}, true, interest::FilterKind::route}, nullptr, [] {});
+  net.run_for(2s);
+  ASSERT_EQ(busy.peer.index().literal_routes(), 1U);
+  net.hang(busy.box.ref);
+  int frames = 0;
+  net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
+    if (from == busy.box.ref && get_if<wire::InterestData>(&message)) ++frames;
+    return false;
+  };
+  for (int turn = 0; turn < 20; ++turn) {
+    net.run_for(100ms);
+    busy.peer.after_input();
+  }
+  EXPECT_EQ(frames, 0);
+  net.run_for(1s);
+  busy.peer.after_input();
+  EXPECT_EQ(frames, 1);
+}
+
 TEST_F(TableUpkeep, AnEmptyTableNeedsNoRounds) {
   leaves.at(0)->peer.remove_filter(add(*leaves.at(0), "a.>"));
   net.run_for(30s);

@@ -101,6 +101,25 @@ TEST_P(FailureTest, MembersHearAgainSoonAfterAForwarderHangs) {
   expect_no_duplicates();
 }
 
+TEST_P(FailureTest, AnOverloadedChildReplacesAParentThatHangs) {
+  grow(40);
+  const PeerRef parent = forwarder_with_children();
+  const PeerRef child = net[parent].scribe().view(group).value().children.front();
+  pastry::Pastry& ring = net[child].peer->pastry();
+  const auto stay_overloaded = [&] {
+    ring.note_answer_time(root(), 600ms);
+    net.run_for(600ms);
+  };
+  for (int answer = 0; answer < 5; ++answer) stay_overloaded();
+  ASSERT_NE(ring.queueing_delay(), 0s);
+  net.hang(parent);
+  const MonoTime then = net.now();
+  while (net[child].scribe().view(group).value().parent == parent && net.now() < then + 1min)
+    stay_overloaded();
+  EXPECT_GT(net.now() - then, parent_timeout);
+  EXPECT_LE(net.now() - then, 15s);
+}
+
 TEST_P(FailureTest, ABusyGroupDoesNotWaitForTheHeartbeatsOfAForwarderThatHangs) {
   grow(40);
   const PeerRef publisher = outsider();
