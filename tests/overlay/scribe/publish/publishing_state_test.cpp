@@ -1,5 +1,9 @@
+#include <map>
+#include <set>
+
 #include <gtest/gtest.h>
 
+#include "base/random.hpp"
 #include "overlay/scribe/cast.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/publish/publish_table.hpp"
@@ -31,6 +35,33 @@ TEST(DeadlineSet, MovesAndCancels) {
   EXPECT_TRUE(set.take_due(start + 4s).empty());
   EXPECT_TRUE(set.contains(1));
   EXPECT_FALSE(set.contains(2));
+}
+
+TEST(DeadlineSet, AgreesWithASortedListUnderRandomChanges) {
+  Random random(1);
+  DeadlineSet<std::uint64_t> set;
+  std::map<std::uint64_t, MonoTime> model;
+  for (int step = 0; step < 20'000; ++step) {
+    const std::uint64_t key = random.below(step < 10'000 ? 4 : 60);
+    const MonoTime time = start + 1s * random.below(8);
+    std::set<std::pair<MonoTime, std::uint64_t>> sorted;
+    for (const auto& [each, deadline] : model) sorted.emplace(deadline, each);
+    ASSERT_EQ(set.next(), sorted.empty() ? never : sorted.begin()->first);
+    ASSERT_EQ(set.size(), model.size());
+    if (random.chance(0.7)) {
+      set.schedule(key, time);
+      model[key] = time;
+    } else if (random.chance(0.7)) {
+      set.cancel(key);
+      model.erase(key);
+    } else {
+      std::vector<std::uint64_t> due;
+      for (const auto& [deadline, each] : sorted)
+        if (deadline <= time && due.size() < 3) due.push_back(each);
+      ASSERT_EQ(set.take_due(time, 3), due);
+      for (const std::uint64_t each : due) model.erase(each);
+    }
+  }
 }
 
 TEST(RootCache, RemembersTheLastRootOfAGroup) {
