@@ -116,6 +116,7 @@ class Command(unittest.TestCase):
             "routes --rows delays --systems libnats --seconds 0.5": "site_3_ms",
             "shards --systems four-shards": "gateways_us",
             "sizing --rows steady --megabytes 1 --minutes 0.02": "database_max_mb",
+            "subscribing --systems canopy --subjects 50": "subscriptions_per_s",
             "topics --rows raw,envelopes --seconds 0.02": "deliveries_per_s",
             "values --rows updates --systems command --updates 100": "per_s",
             "websocket --rows fan-out,publish --systems canopy --bursts 1": "deliveries_per_s",
