@@ -98,7 +98,7 @@ canopy_library(nats FOLDERS clients/nats DEPENDS clients http)
 canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modules
   DEPENDS daemon gateway nats LIBS ${CANOPY_LIBPROMETHEUS})
 
-canopy_profile(canopy_nats)
+canopy_profile(canopy_http canopy_nats canopy_web)
 
 # For programs that embed Canopy with queues.
 add_library(canopy::canopy ALIAS canopy_gateway)

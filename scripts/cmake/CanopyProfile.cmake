@@ -1,6 +1,6 @@
-# Profile-guided optimisation of the packages. scripts/package builds twice in one directory: first
-# with CANOPY_PROFILE=generate, and after running harness.training with CANOPY_PROFILE=use. The
-# profile of an object file lies beside it.
+# Profile-guided and link-time optimisation of the packages. scripts/package builds twice in one
+# directory: first with CANOPY_PROFILE=generate, and after running harness.training with
+# CANOPY_PROFILE=use. The profile of an object file lies beside it.
 
 set(CANOPY_PROFILE "" CACHE STRING "The step of a profile-guided build with GCC: generate or use")
 
@@ -18,6 +18,9 @@ function(canopy_profile)
       # warnings, and further ones would depend on the profile, which differs in each run.
       target_compile_options(${target} PRIVATE
         -fprofile-use -fprofile-partial-training -fprofile-correction -w)
+      set_property(TARGET ${target} PROPERTY INTERPROCEDURAL_OPTIMIZATION ON)
+      # LLD cannot read GCC's intermediate code.
+      target_link_options(${target} INTERFACE -flto=auto -fuse-ld=bfd)
     elseif(CANOPY_PROFILE)
       message(FATAL_ERROR "CANOPY_PROFILE must be generate or use.")
     endif()

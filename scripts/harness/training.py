@@ -1,12 +1,16 @@
 """Runs the workloads whose profile guides the optimisation of the packages.
 
-The sizes and counts differ from those of `scripts/bench fanout`, so that its figures also hold for
+The sizes and counts differ from those of `scripts/bench`, so that its figures also hold for
 workloads that the compiler has not seen. Usage: python3 -m harness.training PROGRAMS
 """
 
 import sys
+from argparse import Namespace
+from contextlib import ExitStack
 from pathlib import Path
 
+from harness.bench import websocket
+from harness.bench.benchmark import Case
 from harness.bench.fanout.measure import connect, deliver
 from harness.bench.fanout.rows import Delivery, Row, libnats_row
 from harness.bench.fanout.systems import Deployment
@@ -54,7 +58,19 @@ def end_normally(run: Deployment) -> None:
             raise process.failure(f"did not exit within {EXIT_TIMEOUT_S} s")
 
 
+def train_websockets(programs: Path) -> None:
+    print("training: websockets", file=sys.stderr)
+    commands = (b'{"group":"prices","op":"publish","payload":"%b"}',
+                b'{"op":"publish","group":"prices"}\nprice=%b')
+    with temporary_folder() as folder, ExitStack() as cleanup:
+        case = Case(Namespace(), "websockets", "canopy", 1, programs, folder, folder, cleanup)
+        clients = websocket.connect_to_canopy(case, websocket.start_canopy(case), "prices", 3)
+        for command in commands:
+            websocket.fan_out(clients, lambda data: websocket.frame(command % (3 * data)), 2)
+
+
 def train(programs: Path) -> None:
+    train_websockets(programs)
     for row in WORKLOADS:
         for system in row.systems:
             print(f"training: {row.name}, {system}", file=sys.stderr)

@@ -114,13 +114,19 @@ def fan_out(clients: list[socket.socket], encode: Callable[[bytes], bytes], burs
     return round(bursts * BURST_MESSAGES * (len(clients) - 1) / (time.monotonic() - began))
 
 
-def canopy_fan_out(case: Case) -> Figures:
-    port, bursts, subscribers = start_canopy(case), case.options.bursts, SUBSCRIBERS[case.row]
+def connect_to_canopy(case: Case, port: int, group: str, subscribers: int) -> list[socket.socket]:
+    """Returns a publisher, and then the subscribers."""
     clients = [get(case, port, "/v1/ws", UPGRADE, b"\r\n\r\n") for _ in range(subscribers + 1)]
     for number, client in enumerate(clients[1:]):
         name = number if case.system == "own-names" else 0
-        exchange(client, frame(b'{"op":"subscribe","group":"bench","subscription":"%d"}' % name),
-                 b'"ok"')
+        command = f'{{"op":"subscribe","group":"{group}","subscription":"{name}"}}'
+        exchange(client, frame(command.encode()), b'"ok"')
+    return clients
+
+
+def canopy_fan_out(case: Case) -> Figures:
+    port, bursts, subscribers = start_canopy(case), case.options.bursts, SUBSCRIBERS[case.row]
+    clients = connect_to_canopy(case, port, "bench", subscribers)
     rate = fan_out(clients, lambda data: frame(b'{"op":"publish","group":"bench"}\n' + data),
                    bursts)
     delivered = metric(port, "http_messages_delivered_total")

@@ -29,11 +29,11 @@ auto sending_each(Options options, std::vector<Content> messages, Session::OnEac
         for (std::size_t index = 0; index < messages.size(); ++index) {
           options.headers = std::move(messages[index].headers);
           if constexpr (requires { options.id; }) options.id = std::move(messages[index].id);
-          const auto sent = [done, index](error_code error, const Receipt& receipt) {
+          auto sent = [done, index](error_code error, const Receipt& receipt) {
             (*done)(index, error, receipt);
           };
           send(options, std::move(messages[index].payload),
-               boost::asio::bind_cancellation_slot(slot, sent));
+               boost::asio::bind_cancellation_slot(slot, std::move(sent)));
         }
       };
 }
@@ -104,13 +104,13 @@ void Session::check_sender(const GroupName& group, const std::string& token,
 void Session::publish(const GroupName& group, const PublishOptions& options,
                       std::vector<Content> messages, OnEach<PublishResult> done, Slot slot) {
   published_ += messages.size();
-  const auto send = [&node = hub_.node, group](const auto& each, Payload payload, auto sent) {
+  auto send = [&node = hub_.node, group = group](const auto& each, Payload payload, auto sent) {
     node.async_publish(group, std::move(payload), each, std::move(sent));
   };
   check_sender(group, options.token,
                [&node = hub_.node, chain = options.chain,
-                then = sending_each(options, std::move(messages), std::move(done), slot, send)](
-                   error_code refusal) mutable {
+                then = sending_each(options, std::move(messages), std::move(done), slot,
+                                    std::move(send))](error_code refusal) mutable {
                  if (refusal) node::PublishIntake::of(node).break_chain(chain);
                  then(refusal);
                });

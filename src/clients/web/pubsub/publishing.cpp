@@ -102,11 +102,11 @@ void publish(WebContext& context, Session& session, PublishCommand command, Resu
       return done(InvalidRequest("give each message of a batch its own 'id'").result());
     command.messages.front().id = command.options.id;
   }
-  const auto all = std::make_shared<Publication>(context.counts, command, std::move(done));
+  auto all = std::make_shared<Publication>(context.counts, command, std::move(done));
   if (!command.to_one)
     return session.publish(command.group, command.options, std::move(command.messages),
-                           [all, quiet = command.quiet](std::size_t index, error_code error,
-                                                        const PublishResult& result) {
+                           [all = std::move(all), quiet = command.quiet](
+                               std::size_t index, error_code error, const PublishResult& result) {
                              all->record(index, error,
                                          quiet ? json::object() : receipt_json(result),
                                          failed_log_text(result));
