@@ -92,7 +92,9 @@ class MoreSeeds(unittest.TestCase):
                  (654, "a slow reader needed over 20 s for its backlog"),
                  (941, "retries postponed each other, to one a second"),
                  (6253, "two members took an anycast whose search was rerouted"),
-                 (20295, "a root handed its group to a peer that was farther away")]
+                 (20295, "a root handed its group to a peer that was farther away"),
+                 (127372, "slow readers needed over a minute to fetch what they had missed"),
+                 (127584, "a reader joined just as a publisher stopped")]
         for seed, fault in sample(seeds):
             result = fuzz("--plans", "--overload", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")

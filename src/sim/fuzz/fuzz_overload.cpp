@@ -1,5 +1,6 @@
 #include "sim/fuzz/fuzz_overload.hpp"
 
+#include <algorithm>
 #include <array>
 #include <set>
 
@@ -52,9 +53,16 @@ class OverloadRun final : public Observer {
     if (plans_) simulation_->links().set_rates(victim_, {link_rate, link_rate});
     load_for(Duration(random_.below(2) * 2'000'000), true);
     load_for(20s, false);
-    // Partitioned rings find each other again only after a while, and a slow reader holds the
-    // publishers until it has read its backlog.
-    if (failure()) load_for(fault_ == Fault::partition ? 150s : 20s, false);
+    // Partitioned rings find each other again only after a while.
+    if (fault_ == Fault::partition) load_for(130s, false);
+    // A slow reader holds the publishers until it has read its backlog, and only then fetches the
+    // next part of what it has missed.
+    for (bool is_reading = failure(); is_reading;) {
+      const std::uint64_t before = outcome_.overload_deliveries;
+      is_reading = has_backlog();
+      load_for(20s, false);
+      is_reading = is_reading || outcome_.overload_deliveries != before;
+    }
     judge();
   }
 
@@ -138,6 +146,19 @@ class OverloadRun final : public Observer {
   }
   bool runs(NodeIndex node) const {
     return simulation_->state(node) == NodeState::running && node != gone_;
+  }
+  bool has_backlog() const {
+    for (const auto& [id, topic] : topics_) {
+      for (const auto& [node, reader] : topic.readers)
+        if (runs(node) && reader.queued != 0) return true;
+    }
+    return false;
+  }
+  // Nobody knows whether such a reader is owed the last messages of the publisher that has stopped
+  // (failures.md, exception 5).
+  bool has_joined_as_publisher_stopped(const Topic& topic, NodeIndex node) const {
+    return std::ranges::contains(topic.sources, gone_, &Source::node) &&
+           !topic.readers.at(node).latest.contains(simulation_->id(gone_));
   }
   NodeIndex any_node() { return static_cast<NodeIndex>(random_.below(simulation_->size())); }
   scribe::Scribe& scribe_of(NodeIndex node) { return simulation_->peer(node).scribe(); }
@@ -301,7 +322,9 @@ class OverloadRun final : public Observer {
   }
 
   void lost(NodeIndex node, const Id& group, std::uint64_t count, LossCause cause) override {
-    topics_.at(group).checker.told(node, count);
+    Topic& topic = topics_.at(group);
+    if (count == 0 && !failure() && has_joined_as_publisher_stopped(topic, node)) return;
+    topic.checker.told(node, count);
     if (cause == LossCause::congestion && !(plans_ && failure()))
       find("a loss was blamed on congestion, but no link was slow");
   }
