@@ -20,7 +20,7 @@ function(canopy_profile)
         -fprofile-use -fprofile-partial-training -fprofile-correction -w)
       set_property(TARGET ${target} PROPERTY INTERPROCEDURAL_OPTIMIZATION ON)
       # LLD cannot read GCC's intermediate code.
-      target_link_options(${target} INTERFACE -flto=auto -fuse-ld=bfd)
+      target_link_options(${target} INTERFACE -flto=auto -fuse-ld=bfd -w)
     elseif(CANOPY_PROFILE)
       message(FATAL_ERROR "CANOPY_PROFILE must be generate or use.")
     endif()
