@@ -18,15 +18,18 @@ void GroupRecord::keep(const wire::GroupState& state) { change(state.group, stat
 void GroupRecord::forget(const Id& id) { change(id, std::nullopt); }
 
 void GroupRecord::change(const Id& id, std::optional<wire::GroupState> state) {
-  waiting_[id] = std::move(state);
+  const auto [entry, is_new] = waiting_by_id_.try_emplace(id);
+  if (!is_new) waiting_.erase(entry->second);
+  entry->second = waiting_.insert(waiting_.begin(), {id, std::move(state)});
   if (under_way_.empty()) write();
 }
 
 void GroupRecord::write() {
   retry_ = TimerQueue::none;
   while (!waiting_.empty() && under_way_.size() < batch_max) {
-    auto first = waiting_.extract(waiting_.begin());
-    under_way_.push_back({first.key(), std::move(first.mapped())});
+    waiting_by_id_.erase(waiting_.front().id);
+    under_way_.push_back(std::move(waiting_.front()));
+    waiting_.pop_front();
   }
   if (!under_way_.empty())
     keep_(under_way_, [this](boost::system::error_code error) { tried(error); });

@@ -2,12 +2,16 @@
 // newest of each; while the disk refuses, again after growing pauses. Says so once,
 // and once more when it works again.
 //
+// The latest changes go first. A failover gives thousands of groups a new epoch, and a caller's
+// change would time out behind those.
+//
 // On the overlay's thread; the timers must outlive it.
 #pragma once
 
 #include <cerrno>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -44,7 +48,8 @@ class GroupRecord {
   bool is_full() const noexcept { return error_.value() == ENOSPC || error_.value() == EDQUOT; }
 
  private:
-  static constexpr std::size_t batch_max = 256;
+  // Each group is a file with its own sync, and the node's other writes wait for a whole batch.
+  static constexpr std::size_t batch_max = 32;
 
   void change(const Id& id, std::optional<wire::GroupState> state);
   void write();
@@ -54,7 +59,8 @@ class GroupRecord {
   TimerQueue& timers_;
   const Keep keep_;
   const Written written_;
-  std::map<Id, std::optional<wire::GroupState>> waiting_;
+  std::list<GroupFiles::Change> waiting_;  // The latest is first.
+  std::map<Id, std::list<GroupFiles::Change>::iterator> waiting_by_id_;
   std::vector<GroupFiles::Change> under_way_;
   TimerQueue::Entry retry_ = TimerQueue::none;
   store::Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(60)};

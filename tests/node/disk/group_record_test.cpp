@@ -67,5 +67,15 @@ TEST_F(GroupRecordTest, WhatIsToBeKeptOnceAnotherIsWrittenIsNoExceptionToThat) {
   EXPECT_EQ(batches[2].first, std::vector<std::string>{"c"});
 }
 
+TEST_F(GroupRecordTest, ANewChangeDoesNotWaitBehindABacklog) {
+  for (int number = 0; number < 1000; ++number) record.keep(state(std::to_string(number)));
+  record.keep(state("new"));
+  record.keep(state("1"));
+  for (std::size_t batch = 0; batch < batches.size(); ++batch) Kept(batches[batch].second)({});
+  ASSERT_EQ(written.size(), 1001U);
+  EXPECT_EQ(written[1], "1");
+  EXPECT_EQ(written[2], "new");
+}
+
 }  // namespace
 }  // namespace canopy::node
