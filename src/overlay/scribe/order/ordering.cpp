@@ -274,6 +274,7 @@ void Ordering::advance(Group& group, const OrderStream::Steps& steps, PeerRef fr
 
 void Ordering::miss(const Id& id, const Missed& missed, bool member) {
   if (missed.last == 0) rare<"ordering: a gap without a known end">();
+  if (!member) return;
   const Group* group = table_.find(id);
   if (!group || !is_housekeeping(*group->name())) {
     ++core_.counters.order_gaps;
@@ -282,7 +283,7 @@ void Ordering::miss(const Id& id, const Missed& missed, bool member) {
     else
       ++core_.counters.order_gaps_open;
   }
-  if (member && planted_bug != PlantedBug::gap_not_told) core_.upcalls.gap(id, missed);
+  if (planted_bug != PlantedBug::gap_not_told) core_.upcalls.gap(id, missed);
 }
 
 void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step& step,

@@ -83,6 +83,7 @@ void Roots::report_lost(const wire::GroupState& state, std::string what) {
 void Roots::report_other_order(const wire::GroupState& theirs) {
   const wire::Position own = ordering_.last_position(theirs.group);
   if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
+  if (own.sequence == 0 && theirs.closed.sequence == 0) return;
   report_lost(
       theirs,
       "one side's message order. Subscribers may have missed messages published on the other side");

@@ -413,6 +413,21 @@ TEST_P(OrderingTest, OfTwoOrdersThatBecomeOneIsToldWhereEachHasEnded) {
   for (const std::string& text : told) EXPECT_EQ(text.find("one side's message order"), 0U) << text;
 }
 
+TEST_P(OrderingTest, AnUnusedGroupLosesNothingWhenTwoRootsMerge) {
+  net.build(30);
+  for (Box* box : net.live()) refs.push_back(box->ref);
+  ASSERT_FALSE(net.create(refs[0], prices, wire::GroupMode::ordered));
+  const PeerRef old = root();
+  net.hang(old);
+  net.run_for(10s);
+  net.wake_up(old);
+  net.run_for(30s);
+  for (Box* box : net.live()) {
+    EXPECT_EQ(box->states_lost, std::vector<std::string>{});
+    EXPECT_EQ(box->scribe().counters().order_gaps, 0U);
+  }
+}
+
 // Both sides of a parted ring publish, and the order of the one that has kept the old root
 // is handed on and on: its members may not pass over what the other side acknowledged.
 TEST_P(OrderingTest, WhatWasAcknowledgedInAnotherOrderIsTold) {
