@@ -109,7 +109,10 @@ TEST(Distribution, ASendWaitsForLateReceiversIfCountingThemFails) {
   fleet.run_for(700ms);
   EXPECT_EQ(fleet.hosts[0].latest.done_bytes, 0U);
   fleet.start(1);
-  EXPECT_EQ(fleet.finish(sender).receivers.size(), 2U);
+  const FileTransfer sent = fleet.finish(sender);
+  EXPECT_EQ(sent.receivers.size(), 2U);
+  ASSERT_EQ(sent.warnings.size(), 1U);
+  EXPECT_TRUE(sent.warnings[0].contains("further receivers"));
   EXPECT_EQ(fleet.hosts[1].disk->installed, files);
 }
 

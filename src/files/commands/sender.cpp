@@ -441,6 +441,10 @@ void Sender::finish_if_settled() {
     return stop(
         {errc::unconfirmed, fmt::format("{} of {} receivers did not report a successful command",
                                         doubtful, all.size())});
+  if (receivers_ == SIZE_MAX)
+    warnings_.emplace_back(
+        "not every host answered in time, so there may be further receivers: they fetch the files "
+        "when they continue, and --require makes a send wait for them");
   stop({});
   // The transfer stands, so only its sender is told.
   const std::size_t behind = schedule_->hosts_not_current();

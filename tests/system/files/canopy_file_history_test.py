@@ -143,7 +143,8 @@ class Hotfixes(HistoryCase):
         self.deploy(self.release, "--require", "2")
         nearest.signal(signal.SIGSTOP)
         self.addCleanup(nearest.kill)
-        self.assertNotIn("warnings", self.deploy({"app/conf": "fixed"}))
+        (warning,) = self.deploy({"app/conf": "fixed"})["warnings"]
+        self.assertIn("there may be further receivers", warning)
         self.catch_up("c")
         self.assert_has("c", self.fixed)
 
