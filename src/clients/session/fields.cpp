@@ -1,6 +1,7 @@
 #include "clients/session/fields.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <boost/json/serialize.hpp>
@@ -123,9 +124,10 @@ void Fields::refuse_unknown() const {
   for (const auto& field : object_) {
     const std::string_view name = field.key();
     if (std::ranges::find(known_, name) != known_.end()) continue;
-    refuse(name, known_.empty()
+    const std::set<std::string_view> names(known_.begin(), known_.end());
+    refuse(name, names.empty()
                      ? "is unknown"
-                     : fmt::format("is unknown; the fields here are: {}", fmt::join(known_, ", ")));
+                     : fmt::format("is unknown; the fields here are: {}", fmt::join(names, ", ")));
   }
 }
 

@@ -73,6 +73,8 @@ class Verbs(WebCase):
         self.assertEqual(self.a.ok(purge + "?before=2", {"before": 2})["removed"], 1)
         self.assertEqual(self.a.ok(purge, {})["removed"], 2)
         self.assert_refused(self.a.call("/v1/queues", "x=1", method="GET"), 400, "'x' is unknown")
+        self.assert_refused(self.a.call("/v1/groups/g/messages?x=1", "text"), 400,
+                            "are: ack, allow_empty, group_token, id, if_position, key,")
         self.assert_refused(self.a.call("/v1/storage/drain", {"pool": "p", "dry_run": True}),
                             400, "'dry_run' is unknown")
         self.assert_refused(self.a.call("/v1/gateway/PurgeQueue", {"QueueUrl": "q", "region": "r"}),
